@@ -53,7 +53,7 @@ function library(name, path) {
 
 /** The files of src/base that pure code may import: they use no clock, randomness or I/O. */
 const PURE_BASE =
-  "^src/base/(databases|arrays|codec|collection-types|deadline-heap|invariant|errors|hash|utf8|" +
+  "^src/base/(databases|arrays|codec|collection-types|deadline-heap|invariant|errors|hash|utf8|terms|" +
   "binary-keys|packed-keys|block-list|bytes|duration|eviction|chores|progress|value-bytes)\\.ts$";
 
 /** The core replication logic. It depends only on its inputs, so a seed reproduces a run. */

@@ -107,6 +107,14 @@ describe("project conventions", () => {
     ]);
   });
 
+  test("a node follows its settings, and never asks whether it replaces Redis", () => {
+    const files = nodeFilesOutside(["src/server/redis-server/"]);
+    const knowsIt = /[dD]ropIn\b|\b(is|as|has|under)Redis(Server|Limit)|\/redis-server\/|\bargv0\b/;
+    expect(linesWhere(files, (line) => knowsIt.test(line), false)).toEqual([]);
+    const namesDirective = (line: string) => /maxmemory|maxclients|proto-max-bulk/.test(line);
+    expect(linesWhere(filesIn("src/core"), namesDirective, false)).toEqual([]);
+  });
+
   test("the sliced work of an HTTP request stops with that request", () => {
     const files = [...filesIn("src/server/http"), ...filesIn("src/core/routing", "pull.ts")];
     expect(linesWhere(files, (line) => line.includes("UNSTOPPABLE"))).toEqual([]);

@@ -68,16 +68,19 @@ export class Listeners<L extends Listener> {
   }
 }
 
+/** The settings that chose a host and a port, in the user's terms. */
+type PortSettings = Readonly<Record<"host" | "port", string>>;
+
 /** The port is in use or can't be bound. The message says what to do. */
 export class PortError extends Error {
-  constructor(place: { host: string; port: number; setting: string }, cause: unknown) {
-    const { host, port, setting } = place;
+  constructor(place: { host: string; port: number; setBy: PortSettings }, cause: unknown) {
+    const { host, port, setBy } = place;
     const code = (cause as { code?: string } | null)?.code;
     super(
       code === "EADDRINUSE"
-        ? `port ${port} is in use by another process; stop it or choose another ${setting}.`
-        : `can't listen on ${hostAndPort(host, port)} (${code ?? String(cause)}); check HOST and ` +
-            `${setting}.`,
+        ? `port ${port} is in use by another process; stop it or choose another ${setBy.port}.`
+        : `can't listen on ${hostAndPort(host, port)} (${code ?? String(cause)}); check ` +
+            `${setBy.host} and ${setBy.port}.`,
       { cause },
     );
     this.name = "PortError";

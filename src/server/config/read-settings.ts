@@ -131,17 +131,19 @@ export function withListeningPort<S extends CommonSettings>(settings: S, port: n
   return { ...settings, port, address };
 }
 
-type RedisPlaces = Partial<Pick<GroupNodeSettings, "redisPort" | "redisAddress" | "redisSocket">>;
+type RedisSettings = Partial<
+  Pick<GroupNodeSettings, "redisPort" | "redisAddress" | "redisSocket" | "redisPlaces">
+>;
 
-export function servesRedis({ redisPort, redisSocket }: RedisPlaces): boolean {
+export function servesRedis({ redisPort, redisSocket }: RedisSettings): boolean {
   return (redisPort ?? redisSocket) !== undefined;
 }
 
 /** The URL for a node's Redis clients, if it has a Redis port or socket. */
-export function redisUrlOf(node: CommonSettings & RedisPlaces): string | undefined {
+export function redisUrlOf(node: CommonSettings & RedisSettings): string | undefined {
   if (node.redisPort === undefined) return node.redisSocket && `unix://${node.redisSocket}`;
   const place = node.redisAddress ?? `${new URL(node.address).hostname}:${node.redisPort}`;
-  const tls = node.dropIn ? node.dropIn.places[0]?.tls : node.security.tls.TLS_CERT;
+  const tls = node.redisPlaces ? node.redisPlaces[0]?.tls : node.security.tls.TLS_CERT;
   return `${tls === undefined ? "redis" : "rediss"}://${place}`;
 }
 

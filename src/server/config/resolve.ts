@@ -52,7 +52,9 @@ function resolveCommon(role: Role, parsed: Parsed, terminal: boolean): Computed 
     nodeId: parsed.NODE_ID ?? role,
     address: parsed.ADDRESS ?? defaultAddress(host, port),
     logFormat: parsed.LOG_FORMAT ?? (terminal ? "pretty" : "json"),
-    security: resolveSecurity(parsed),
+    security: resolveSecurity(parsed, host),
+    opensHttp: true,
+    isProtected: false,
   };
 }
 
@@ -216,7 +218,14 @@ function resolveReplicas(parsed: Parsed, noticedMs: number | undefined): Resolve
   const waitsLonger = noticedMs !== undefined && parsed.REPLICATION_TIMEOUT === undefined;
   const requestTimeoutMs = waitsLonger ? noticedMs + ELECTION_MS : undefined;
   return {
-    settings: { maxDelayMs: delay.maxMs, requestTimeoutMs, ...memory.settings },
+    settings: {
+      maxDelayMs: delay.maxMs,
+      requestTimeoutMs,
+      ...memory.settings,
+      redisPlaces: undefined,
+      redisParameters: {},
+      reportedMemory: "process",
+    },
     notes: { MAX_DELAY: delay.note, ...memory.notes },
   };
 }

@@ -19,7 +19,7 @@ const NEEDS = [
   ["TLS_LINKS", "TLS_CA"],
 ] as const;
 
-export function resolveSecurity(parsed: Parsed): SecuritySettings {
+export function resolveSecurity(parsed: Parsed, host: string): SecuritySettings {
   for (const [given, needed] of NEEDS) {
     if (parsed[given] === undefined || parsed[needed] !== undefined) continue;
     throw new SettingError(`${needed} is missing: set it too, or remove ${given}.`);
@@ -36,6 +36,9 @@ export function resolveSecurity(parsed: Parsed): SecuritySettings {
     tls: Object.fromEntries(PATHS.flatMap((name) => (parsed[name] ? [[name, parsed[name]]] : []))),
     requiresTls: TLS_LINKS === undefined ? TLS_CERT !== undefined : TLS_LINKS === "required",
     tokensFile: parsed.TOKENS_FILE,
+    credentials: "token",
+    users: undefined,
+    isOpen: !isLoopbackHost(host) && (parsed.TOKENS_FILE ?? parsed.TLS_CLIENT_CA) === undefined,
     peerSecrets: secretsOf(parsed),
   };
 }
@@ -59,18 +62,17 @@ function secretsOf({ PEER_SECRET: given, PEER_SECRET_FILE: path }: Parsed) {
 }
 
 /** Returns one warning for each security gap that these settings leave. */
-export function securityWarnings({ host, security, dropIn }: CommonSettings): string[] {
+export function securityWarnings({ host, security, opensHttp }: CommonSettings): string[] {
   const { tls, requiresTls, tokensFile, peerSecrets: secrets } = security;
-  // `kvnode redis-server` has other defaults, and its own advice about clients.
-  const isReachable = dropIn === undefined && !isLoopbackHost(host);
+  const isReachable = opensHttp && !isLoopbackHost(host);
+  const protection =
+    security.credentials === "password"
+      ? "set requirepass, or bind 127.0.0.1"
+      : "set TOKENS_FILE, PEER_SECRET and TLS_CERT (docs/operate/security.md), or HOST=127.0.0.1";
   const hasTokens = tokensFile !== undefined;
   const hasTls = tls.TLS_CERT !== undefined;
   const sentences = [
-    [
-      isReachable && !hasTokens && tls.TLS_CLIENT_CA === undefined,
-      "This node is open to anyone who can reach it: set TOKENS_FILE, PEER_SECRET and " +
-        "TLS_CERT (docs/operate/security.md), or HOST=127.0.0.1.",
-    ],
+    [security.isOpen, `This node is open to anyone who can reach it: ${protection}.`],
     [
       hasTokens && secrets === undefined,
       "/peer is open, so anyone can pose as a node without a token: set PEER_SECRET.",

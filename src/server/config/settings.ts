@@ -18,23 +18,10 @@ export interface Computed {
   readonly address: string;
   readonly logFormat: "pretty" | "json";
   readonly security: SecuritySettings;
-  readonly dropIn?: DropIn;
-  readonly hasRedisLimit?: boolean;
-}
-
-/** What only the configuration of `kvnode redis-server` can say. */
-export interface DropIn {
+  /** Whether the node listens on PORT. */
   readonly opensHttp: boolean;
-  /** These take the place of HOST and REDIS_PORT for Redis clients. */
-  readonly places: readonly RedisPlace[];
   /** Whether clients from other hosts are refused. */
   readonly isProtected: boolean;
-  /** These take the place of TOKENS_FILE. */
-  readonly users: readonly User[] | undefined;
-  /** What CONFIG GET reports beyond or instead of an ordinary node's values, as bytes. */
-  readonly parameters: Readonly<Record<string, string>>;
-  /** Converts the memory of the process to that of its data, which `maxmemory` limits. */
-  dataBytesOf(processBytes: number): number;
 }
 
 export interface RedisPlace {
@@ -44,6 +31,10 @@ export interface RedisPlace {
   readonly tls?: "1.2" | "1.3";
   /** It is skipped if the machine lacks the address. */
   readonly isOptional: boolean;
+  /** Whether an IPv6 address excludes IPv4, which may then have a listener of its own. */
+  readonly ipv6Only: boolean;
+  /** What an error tells the user to change. */
+  readonly setBy: { readonly host: string; readonly port: string };
 }
 
 export interface User {
@@ -60,6 +51,12 @@ export interface SecuritySettings {
   /** Whether the nodes that this one connects to must use TLS. */
   readonly requiresTls: boolean;
   readonly tokensFile: string | undefined;
+  /** What clients log in with. A token needs no user name, so AUTH ignores the name. */
+  readonly credentials: "token" | "password";
+  /** The users of a node that has passwords instead of TOKENS_FILE. */
+  readonly users: readonly User[] | undefined;
+  /** Whether other hosts can connect without credentials or a certificate. */
+  readonly isOpen: boolean;
   /** One or two secrets. An empty one admits nodes without a secret. */
   readonly peerSecrets: readonly string[] | undefined;
 }
@@ -71,6 +68,12 @@ export interface ReplicaSettings {
   readonly maxMemoryBytes: number;
   /** Covers a failover. Undefined if that is manual, or if REPLICATION_TIMEOUT is set. */
   readonly requestTimeoutMs: number | undefined;
+  /** Where Redis clients connect. Undefined for HOST and REDIS_PORT, with the node's TLS. */
+  readonly redisPlaces: readonly RedisPlace[] | undefined;
+  /** What CONFIG GET reports beyond or instead of the values that it derives, as bytes. */
+  readonly redisParameters: Readonly<Record<string, string>>;
+  /** What `maxmemory` and `used_memory` count on the Redis port. */
+  readonly reportedMemory: "process" | "data";
 }
 
 export type GroupNodeSettings = SettingsOf<"leader" | "follower"> &

@@ -6,11 +6,13 @@ import { attempt } from "#base/attempt.ts";
 import { DATA_FOLDER } from "#base/data-names.ts";
 import { CommandError } from "#base/exit-code.ts";
 import { writeLine } from "#base/logging/log-output.ts";
+import { useTerms } from "#base/terms.ts";
 import { adviceForOtherData } from "../config/other-data.ts";
 import { SettingError } from "../config/setting.ts";
 import { startLog } from "../serving/log.ts";
 import { type RedisConfig, readConfig } from "./config/read.ts";
 import { parseArguments } from "./config/syntax.ts";
+import { termsOf } from "./config/terms.ts";
 import { type Translation, translate } from "./config/translate.ts";
 import { inOwnTerms, readVariables } from "./config/variables.ts";
 import {
@@ -26,7 +28,6 @@ import { serveWithFiles } from "./files/serve.ts";
 const DAEMON_PID_FILE = "/var/run/redis.pid";
 /** Test libraries and scripts wait for these words in the log of Redis. */
 const READY = "* Ready to accept connections";
-const OPEN = "This node is open to anyone who can reach it: set requirepass, or bind 127.0.0.1.";
 
 /** `self` is the command line that starts this command again, without its arguments. */
 export async function runRedisServer(args: readonly string[], self: readonly string[]) {
@@ -36,6 +37,7 @@ export async function runRedisServer(args: readonly string[], self: readonly str
   const parsed = parseArguments(args);
   const input = parsed.readsInput ? Buffer.from(await Bun.stdin.arrayBuffer()) : undefined;
   const config = readConfig(parsed, input);
+  useTerms(termsOf(config.values, env));
   const { daemonize, logfile, dir } = config.values;
   let logFile: ((line: string) => void) | undefined;
   try {
@@ -59,9 +61,8 @@ async function serve(
   translation: Translation,
   output: Parameters<typeof startLog>[1],
 ): Promise<void> {
-  const { settings, described, isOpen, files } = translation;
+  const { settings, described, files } = translation;
   const logger = startLog(translation, output);
-  if (isOpen) logger.warn("access.open", { reason: OPEN });
   const usesDir = settings.dataDirectory === resolve(files.directory, DATA_FOLDER);
   const reason = usesDir && adviceForOtherData(files.directory, "redis-server");
   if (reason) logger.warn("storage.other_data", { reason });

@@ -94,7 +94,7 @@ export interface ServeOptions<Link> extends ServeInput<CommonSettings> {
 /** Serves until the process is asked to stop. Throws CommandError if the port is unusable. */
 export async function serveProcess<Link>(options: ServeOptions<Link>): Promise<void> {
   const { configured, described, logger, embedder, start, whileStarting, ...others } = options;
-  const { host, port, idleTimeoutMs, maxConnections, dropIn } = configured;
+  const { host, port, idleTimeoutMs, maxConnections, opensHttp, isProtected } = configured;
   // Before the port opens, so that whoever has seen the node can stop it gracefully.
   const stopSignal = embedder?.stops ?? catchStopSignals();
   const connections = new Connections({ connectionsMax: maxConnections, logger });
@@ -106,8 +106,8 @@ export async function serveProcess<Link>(options: ServeOptions<Link>): Promise<v
   using security = startupStep(() => startSecurity(configured, logger, boundPort));
   const { certificates, access, identity } = security;
   const http = { ...others, host, port, idleTimeoutMs, connections, certificates, access, fetch };
-  const open = () => listen({ ...http, identity, isProtected: dropIn?.isProtected });
-  const server = dropIn?.opensHttp === false ? undefined : startupStep(open);
+  const open = () => listen({ ...http, identity, isProtected });
+  const server = opensHttp ? startupStep(open) : undefined;
   const stalls = new StallMonitor({ clock: systemClock, logger });
   using checking = new Owner(systemClock);
   const stores: { close(): void }[] = [];

@@ -9,6 +9,7 @@ import { roundBytes } from "#base/bytes.ts";
 import { type KvError, refusal } from "#base/errors.ts";
 import type { Logger } from "#base/logging/log.ts";
 import { workBytesOf } from "#base/memory/shares.ts";
+import { memorySize, moreMemory, named } from "#base/terms.ts";
 import type { EvictionPolicy, Evictor, MemoryStatus } from "../../contracts/api/memory.ts";
 import { ALL_DATABASES, type EvictionScope } from "../../entries/keys/databases.ts";
 import type { Replica } from "../../entries/replica.ts";
@@ -37,8 +38,6 @@ export interface MemorySettings {
   readonly eviction: EvictionPolicy;
   /** Undefined for all. */
   readonly evictionDatabases: readonly number[] | undefined;
-  /** Whether users know the limit as Redis's `maxmemory`, which is the room for data. */
-  readonly hasRedisLimit?: boolean;
 }
 
 /** How many `Replica.bytes` fit within this MAX_MEMORY. */
@@ -87,7 +86,6 @@ export class Memory {
   readonly #residentBytes: () => number;
   readonly #replicas: () => readonly Replica[];
   readonly #databases: readonly number[] | undefined;
-  readonly #hasRedisLimit: boolean;
   #dataBytes = 0;
   /** An estimate of the evictable part of `dataBytes`, as of the last tick. */
   #cacheBytes = 0;
@@ -113,7 +111,6 @@ export class Memory {
     this.scope = { databases: this.#databases ?? ALL_DATABASES, needsTtl: this.eviction !== "lru" };
     this.evictsByUse = this.eviction === "lru" || this.eviction === "expiring-lru";
     this.isCache = this.evictsByUse || (this.eviction !== "none" && this.#databases !== undefined);
-    this.#hasRedisLimit = settings.hasRedisLimit ?? false;
     this.#logger = logger;
     this.#residentBytes = residentBytes;
     this.#replicas = replicas;
@@ -203,11 +200,10 @@ export class Memory {
     const { limitBytes } = follower ?? this;
     const who = follower === undefined ? node : `${node}, which the write quorum needs,`;
     const why = this.eviction === "none" ? "" : ` and too few ${this.#evictable} can be evicted`;
-    const name = this.#hasRedisLimit ? "maxmemory" : "MAX_MEMORY";
-    const size = roundBytes(this.#hasRedisLimit ? dataLimitOf(limitBytes) : limitBytes);
+    const limit = `${named("MAX_MEMORY")} of ${memorySize(limitBytes)}`;
     return refusal(
       "out_of_memory",
-      `The node ${who} has reached its ${name} of ${size}${why}; delete keys or raise ${name}.`,
+      `The node ${who} has reached its ${limit}${why}; delete keys or ${moreMemory()}.`,
       { node, limitBytes },
     );
   }

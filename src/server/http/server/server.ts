@@ -3,6 +3,7 @@
 import type { BunRequest, Server, WebSocketHandler } from "bun";
 import { Listeners, PortError } from "#base/net/listeners.ts";
 import { systemClock } from "#base/scheduling/system-clock.ts";
+import { named } from "#base/terms.ts";
 import {
   IDENTIFY_HEADER,
   PEER_PATH,
@@ -104,7 +105,8 @@ export function listen<Data>(options: ListenOptions<Data>): Listeners<Server<Dat
         fetch: answer,
       });
     } catch (error) {
-      throw new PortError({ host, port, setting: "PORT" }, error);
+      const setBy = { host: named("HOST"), port: named("PORT") };
+      throw new PortError({ host, port, setBy }, error);
     }
   }
 

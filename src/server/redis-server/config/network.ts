@@ -3,6 +3,7 @@
 import { randomBytes } from "node:crypto";
 import { resolve } from "node:path";
 import { isLoopback, isLoopbackHost } from "#base/loopback.ts";
+import { named } from "#base/terms.ts";
 import { checkSocketPath } from "../../config/paths.ts";
 import { SettingError } from "../../config/setting.ts";
 import type { GroupNodeSettings, RedisPlace, User } from "../../config/settings.ts";
@@ -58,9 +59,15 @@ export function placesOf(values: Values, bind: readonly BindAddress[], port = 0)
     throw new SettingError("port and tls-port are the same: set port to 0 to serve only TLS.");
   }
   const tls = allowsTls12 ? "1.2" : "1.3";
+  // In Redis, an IPv6 address never includes IPv4.
+  const at = (number: number, setting: string) => ({
+    port: number,
+    ipv6Only: true,
+    setBy: { host: values.bind ? "bind" : named("HOST"), port: setting },
+  });
   return bind.flatMap(({ host, isOptional }): RedisPlace[] => [
-    ...(port === 0 ? [] : [{ host, isOptional, port }]),
-    ...(tlsPort === 0 ? [] : [{ host, isOptional, port: tlsPort, tls } as const]),
+    ...(port === 0 ? [] : [{ host, isOptional, ...at(port, named("REDIS_PORT")) }]),
+    ...(tlsPort === 0 ? [] : [{ host, isOptional, ...at(tlsPort, "tls-port"), tls } as const]),
   ]);
 }
 

@@ -2,11 +2,10 @@
 
 import { join } from "node:path";
 import { DATA_FOLDER } from "#base/data-names.ts";
-import { dataLimitOf } from "#core/replication/resources/memory.ts";
 import { availableMemory } from "../../config/max-memory.ts";
 import { type ReadSettings, readSettings } from "../../config/read-settings.ts";
 import { type Environment, SettingError } from "../../config/setting.ts";
-import type { DropIn, GroupNodeSettings } from "../../config/settings.ts";
+import type { GroupNodeSettings } from "../../config/settings.ts";
 import type { Parsed, SettingName } from "../../config/table.ts";
 import { type FileSettings, persists } from "../file-settings.ts";
 import { limitsOf, SCRIPT_MS } from "./limits.ts";
@@ -27,11 +26,9 @@ const LOG_LEVELS = {
 } as const;
 
 export interface Translation extends ReadSettings {
-  readonly settings: GroupNodeSettings & { readonly dropIn: DropIn };
+  readonly settings: GroupNodeSettings;
   readonly files: FileSettings;
   readonly isMember: boolean;
-  /** Whether other hosts can connect without a password or a certificate. */
-  readonly isOpen: boolean;
 }
 
 /** Throws SettingError. Its messages, and those in `ignored`, still need `inOwnTerms`. */
@@ -78,9 +75,12 @@ export function translate(config: RedisConfig, env: Environment, terminal = fals
       members: isMember || node.port === 0 ? node.members : [node.address],
       redisPort: places[0]?.port,
       disabledCommands: disabledCommands.sort(),
-      security: { ...node.security, peerSecrets },
-      hasRedisLimit: true,
-      dropIn: { opensHttp, places, isProtected, users, parameters, dataBytesOf: dataLimitOf },
+      security: { ...node.security, credentials: "password", users, isOpen, peerSecrets },
+      opensHttp,
+      isProtected,
+      redisPlaces: places,
+      redisParameters: parameters,
+      reportedMemory: "data",
     },
     described: {
       ...(opensHttp ? read.described : withoutHttp(read.described)),
@@ -89,7 +89,6 @@ export function translate(config: RedisConfig, env: Environment, terminal = fals
     ignored: [...notes, ...read.ignored, ...misspelled],
     files,
     isMember,
-    isOpen,
   };
 }
 

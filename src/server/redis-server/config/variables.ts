@@ -8,7 +8,7 @@ import { misspelledVariables } from "../../config/misspelled.ts";
 import { type Environment, SettingError } from "../../config/setting.ts";
 import { SETTINGS, type SettingName, settingNames } from "../../config/table.ts";
 
-const PREFIX = "KVNODE_";
+export const PREFIX = "KVNODE_";
 /** The commands that are clients read these, and may run in the same container. */
 const OF_CLIENTS =
   /^KVNODE_(URL|TOKEN|TOKEN_FILE|CA|CERT|CERT_KEY|DB|KEY|EVENT|VERSION|LOCK_TOKEN)$/;

@@ -8,6 +8,7 @@ import { Listeners, PortError } from "#base/net/listeners.ts";
 import { FIRST_RESERVED } from "#base/net/open-files.ts";
 import { freezeReceiveBuffer } from "#base/net/shared-port.ts";
 import { listenWithMode } from "#base/net/unix-socket.ts";
+import { named } from "#base/terms.ts";
 import type { RedisCounts } from "#core/contracts/interfaces/service.ts";
 import type { RedisPlace } from "../../config/settings.ts";
 import type { Excerpt, RedisClient } from "../../contracts/activity.ts";
@@ -36,6 +37,8 @@ export interface RedisListenerOptions extends RedisParts {
   readonly clients: Server["clients"];
   readonly host: string;
   readonly redisPort: number | undefined;
+  readonly redisPlaces: readonly RedisPlace[] | undefined;
+  readonly isProtected: boolean;
   readonly redisSocket: string | undefined;
   readonly redisSocketMode: number;
   readonly certificates: Certificates;
@@ -55,15 +58,14 @@ export class RedisListener {
 
   /** Starts listening. Throws PortError or SocketFileError on failure. */
   constructor(options: RedisListenerOptions) {
-    const { certificates, host, port, redisPort, redisSocket, dropIn } = options;
+    const { redisPort, redisSocket, redisPlaces } = options;
     this.#options = options;
     this.#server = { ...options, monitors: new Set() };
     serveClientList(this.#server);
     if (redisSocket !== undefined) this.#unix = this.#listenAt(redisSocket);
     if (redisPort === undefined) return;
-    const own: RedisPlace = { host, port, isOptional: false, ...(certificates.server && TLS) };
     try {
-      for (const place of dropIn?.places ?? [own]) this.#open(place);
+      for (const place of redisPlaces ?? [defaultPlace(options)]) this.#open(place);
     } catch (error) {
       this.close();
       throw error;
@@ -160,24 +162,21 @@ export class RedisListener {
   }
 
   #listen(place: RedisPlace, tls: ServerTls | undefined, reusePort: boolean) {
-    const { listen = Bun.listen, dropIn } = this.#options;
-    const { host: hostname, port } = place;
+    const { listen = Bun.listen } = this.#options;
+    const { host: hostname, port, ipv6Only } = place;
     const socket = this.#handlers(tls);
-    // In Redis, an IPv6 address never includes IPv4, which has a listener of its own.
-    const ipv6Only = dropIn !== undefined;
     const options = { allowHalfOpen: true, reusePort, exclusive: !reusePort, ipv6Only };
     const versions = place.tls === "1.3" && { secureOptions: constants.SSL_OP_NO_TLSv1_2 };
     try {
       const secure = tls && { tls: { ...tls, ...versions } };
       return listen<Data>({ hostname, port, socket, ...options, ...secure });
     } catch (error) {
-      const setting = dropIn && tls ? "tls-port" : "REDIS_PORT";
-      throw new PortError({ host: hostname, port, setting }, error);
+      throw new PortError(place, error);
     }
   }
 
   #isDenied(socket: Socket<Data>, socketPath: string | undefined): boolean {
-    if (!this.#server.dropIn?.isProtected || socketPath !== undefined) return false;
+    if (!this.#options.isProtected || socketPath !== undefined) return false;
     return !isLoopbackHost(socket.remoteAddress ?? "");
   }
 
@@ -212,6 +211,11 @@ export class RedisListener {
     clients.set(connection.client.id, connection.client);
     if (isPlain && connection.client.admitted) socket.timeout(0);
   }
+}
+
+function defaultPlace({ host, port, certificates }: RedisListenerOptions): RedisPlace {
+  const setBy = { host: named("HOST"), port: named("REDIS_PORT") };
+  return { host, port, setBy, isOptional: false, ipv6Only: false, ...(certificates.server && TLS) };
 }
 
 const DENIED = `-DENIED ${PROTECTED_MODE}\r\n`;

@@ -7,7 +7,7 @@ import type { ReadStalls } from "#core/contracts/api/status.ts";
 import type { Peers } from "#core/contracts/interfaces/peers.ts";
 import type { KvService, WriteMeter } from "#core/contracts/interfaces/service.ts";
 import type { SlowLog } from "#core/contracts/requests/slow-log.ts";
-import type { DropIn } from "../../config/settings.ts";
+import type { ReplicaSettings, SecuritySettings } from "../../config/settings.ts";
 import type { Access } from "../../security/access.ts";
 import type { Libraries } from "../functions/libraries.ts";
 import type { Channels } from "../pubsub/channels.ts";
@@ -39,8 +39,10 @@ export interface LeaderCommandParts {
   /** The executable's version. */
   readonly version: string;
   readonly port: number;
-  /** Set under `kvnode redis-server`. */
-  readonly dropIn: DropIn | undefined;
+  readonly credentials: SecuritySettings["credentials"];
+  readonly redisParameters: ReplicaSettings["redisParameters"];
+  /** Converts the memory of the process to what `maxmemory` and `used_memory` count. */
+  reportedBytes(processBytes: number): number;
   /** Undefined unless DISABLED_COMMANDS is set. */
   readonly isDisabled: ((args: Args) => boolean) | undefined;
   readonly maxValueBytes: number;

@@ -34,9 +34,9 @@ function refusal(args: Args, env: Environment = {}, input = ""): string {
   return "accepted";
 }
 
-const shown = (args: Args, input = "") => run(args, {}, input).settings.dropIn.parameters;
+const shown = (args: Args, input = "") => run(args, {}, input).settings.redisParameters;
 const logins = (args: Args, input = "") =>
-  loginsOf(run(args, {}, input).settings.dropIn.users ?? []);
+  loginsOf(run(args, {}, input).settings.security.users ?? []);
 
 function file(name: string, content: string | Buffer): string {
   writeFileSync(join(dir, name), content);
@@ -82,7 +82,10 @@ describe("the syntax", () => {
   test.each([[["--requirepass", "a", "--requirepass", ""]], [['--requirepass ""']]])(
     "%p sets none",
     (args) =>
-      expect(run(args).settings.dropIn).toMatchObject({ users: undefined, isProtected: true }),
+      expect(run(args).settings).toMatchObject({
+        security: { users: undefined },
+        isProtected: true,
+      }),
   );
 
   test("options follow standard input, which follows the file", () => {
@@ -211,14 +214,14 @@ describe("the environment", () => {
       ...{ KVNODE_URL: "a", KVNODE_TOKEN_FILE: "a", KVNODE_MEMBERS: "", KVNODE_ID: "db" },
     });
     expect(ignored).toEqual([]);
-    expect(settings).toMatchObject({ redisPort: 6379, nodeId: "db", dropIn: { opensHttp: false } });
+    expect(settings).toMatchObject({ redisPort: 6379, nodeId: "db", opensHttp: false });
   });
 
   test("only changes the defaults of directives", () => {
     const env = { KVNODE_PROTECTED_MODE: "no", KVNODE_REDIS_PORT: "1", KVNODE_MEMBER: "a:1" };
-    expect(run("", env)).toMatchObject({ isOpen: true, settings: { redisPort: 1 } });
+    expect(run("", env).settings).toMatchObject({ security: { isOpen: true }, redisPort: 1 });
     const { settings, ignored } = run("--protected-mode yes --port 2", env);
-    expect(settings).toMatchObject({ redisPort: 2, dropIn: { isProtected: true } });
+    expect(settings).toMatchObject({ redisPort: 2, isProtected: true });
     expect(ignored.map((note) => inOwnTerms(note, {}))).toEqual([
       "KVNODE_REDIS_PORT has no effect, because port is set: remove one of them.",
       "KVNODE_MEMBER is not a setting: did you mean KVNODE_MEMBERS?",

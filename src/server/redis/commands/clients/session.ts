@@ -199,13 +199,12 @@ async function auth(args: Args, client: Client): Promise<Reply> {
   return OK;
 }
 
-/** The password is a token. The user name counts only under `kvnode redis-server`. */
 async function logIn(client: Client, password: string, user = "default"): Promise<void> {
-  const { access, dropIn } = client.server;
-  if (access?.tokens === undefined && (dropIn === undefined || user === "default")) return;
+  const { access, credentials } = client.server;
+  if (access?.tokens === undefined && (credentials === "token" || user === "default")) return;
   const token = access?.tokens?.find(password, user);
   if (token !== undefined) return client.useToken(token);
-  const what = dropIn === undefined ? "an unknown token" : "a wrong user name or password";
+  const what = credentials === "token" ? "an unknown token" : "a wrong user name or password";
   await access?.authFailures.refuse(client.ip, `AUTH was called with ${what}.`);
   throw new ReplyError("WRONGPASS invalid username-password pair or user is disabled.");
 }

@@ -16,7 +16,7 @@ import { bulk, fail, map, OK, type Reply } from "../../resp/reply.ts";
 import type { Client, Session } from "../../session/client.ts";
 import { auditOf } from "../keys/flush.ts";
 import { atNode, inGroup } from "../toolkit/shapes.ts";
-import { policyOf, reportedBytes, resetStatistics } from "./info.ts";
+import { policyOf, resetStatistics } from "./info.ts";
 
 const NOTIFY = "notify-keyspace-events";
 const SIZES = ["maxmemory", "proto-max-bulk-len"];
@@ -61,7 +61,7 @@ function settingsOf({ server, database }: Client): Record<string, string | numbe
     appendfsync: "always",
     databases: DATABASES,
     timeout: 0,
-    maxmemory: reportedBytes(memory?.limitBytes ?? 0, server),
+    maxmemory: server.reportedBytes(memory?.limitBytes ?? 0),
     "maxmemory-policy": policyOf(memory, database),
     maxclients: server.maxConnections,
     "proto-max-bulk-len": server.maxValueBytes,
@@ -70,7 +70,7 @@ function settingsOf({ server, database }: Client): Record<string, string | numbe
     [NOTIFY]: server.notifier.localFlags,
     "slowlog-log-slower-than": Math.round(server.slowLog.thresholdMs * 1_000),
     "slowlog-max-len": SLOW_REQUESTS_KEPT,
-    ...server.dropIn?.parameters,
+    ...server.redisParameters,
   };
 }
 

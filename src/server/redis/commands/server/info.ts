@@ -181,21 +181,16 @@ function memory(node: NodeStatus, server: Session["server"], database: number): 
   const used = status?.usedBytes ?? resident;
   const peak = Math.max(used, resident, 1_024 * process.resourceUsage().maxRSS);
   return {
-    ...withHuman("used_memory", reportedBytes(used, server)),
+    ...withHuman("used_memory", server.reportedBytes(used)),
     ...withHuman("used_memory_rss", resident),
     ...withHuman("used_memory_peak", peak),
     ...withHuman("total_system_memory", os.totalmem()),
-    ...withHuman("maxmemory", reportedBytes(status?.limitBytes ?? 0, server)),
+    ...withHuman("maxmemory", server.reportedBytes(status?.limitBytes ?? 0)),
     maxmemory_policy: policyOf(status, database),
     mem_fragmentation_ratio: (resident / used).toFixed(2),
     kvnode_tombstones: tombstones,
     kvnode_tombstone_bytes: tombstoneBytes,
   };
-}
-
-/** Under `kvnode redis-server`, `maxmemory` and its use count only the data. */
-export function reportedBytes(processBytes: number, { dropIn }: Session["server"]): number {
-  return dropIn?.dataBytesOf(processBytes) ?? processBytes;
 }
 
 function withHuman(name: string, bytes: number): Fields {

@@ -1,0 +1,52 @@
+/**
+ * How messages refer to settings. Advice must name what its reader can change, and that depends on
+ * how the process was configured: MAX_CONNECTIONS is `maxclients` under `kvnode redis-server`. A
+ * process has one configuration, so it has one set of terms.
+ *
+ * Call these functions when the message is written. A module's constants are computed before the
+ * terms are known.
+ */
+
+import { roundBytes } from "./bytes.ts";
+
+/** A name in the table of settings. An architecture test checks that it exists. */
+export type SettingKey = Uppercase<string>;
+
+export interface Terms {
+  nameOf(setting: SettingKey): string;
+  /** Converts the memory of a process to the figure that the user's limit counts. */
+  countedBytes(processBytes: number): number;
+  /** How the node gets more memory, as an imperative. */
+  readonly moreMemory: string;
+}
+
+let terms: Terms = {
+  nameOf: (setting) => setting,
+  countedBytes: (processBytes) => processBytes,
+  moreMemory: "raise MAX_MEMORY",
+};
+
+/** Applies to all messages of this process, until the result is disposed of. */
+export function useTerms(next: Terms): Disposable {
+  const previous = terms;
+  terms = next;
+  return {
+    [Symbol.dispose]() {
+      terms = previous;
+    },
+  };
+}
+
+/** The directive, variable or setting by which the user changes `setting`. */
+export function named(setting: SettingKey): string {
+  return terms.nameOf(setting);
+}
+
+/** Formats the memory of a process, so that it can be compared with `named("MAX_MEMORY")`. */
+export function memorySize(processBytes: number): string {
+  return roundBytes(terms.countedBytes(processBytes));
+}
+
+export function moreMemory(): string {
+  return terms.moreMemory;
+}

@@ -1,0 +1,55 @@
+/** What a node's messages call each setting under this command. */
+
+import type { Terms } from "#base/terms.ts";
+import { dataLimitOf, limitFor } from "#core/replication/resources/memory.ts";
+import { availableMemory, defaultOf } from "../../config/max-memory.ts";
+import type { Environment } from "../../config/setting.ts";
+import type { SettingName } from "../../config/table.ts";
+import type { Values } from "./read.ts";
+import { PREFIX, readVariables, type Variables } from "./variables.ts";
+
+export const DIRECTIVE_OF: Readonly<Partial<Record<SettingName, keyof Values>>> = {
+  HOST: "bind",
+  REDIS_PORT: "port",
+  REDIS_SOCKET: "unixsocket",
+  REDIS_SOCKET_MODE: "unixsocketperm",
+  TLS_CERT: "tls-cert-file",
+  TLS_KEY: "tls-key-file",
+  TLS_CA: "tls-ca-cert-file",
+  TLS_CLIENT_CA: "tls-ca-cert-file",
+  MAX_MEMORY: "maxmemory",
+  EVICTION: "maxmemory-policy",
+  MAX_VALUE_BYTES: "proto-max-bulk-len",
+  MAX_CONNECTIONS: "maxclients",
+  SLOWLOG_THRESHOLD: "slowlog-log-slower-than",
+  SCRIPT_TIMEOUT: "busy-reply-threshold",
+  NOTIFY_KEYSPACE_EVENTS: "notify-keyspace-events",
+  LOG_LEVEL: "loglevel",
+};
+
+export function termsOf(values: Values, env: Environment, available = availableMemory()): Terms {
+  const { own } = readVariables(env);
+  const nameOf = (setting: string) =>
+    directiveFor(setting as SettingName, values, own) ?? PREFIX + setting;
+  const limit = nameOf("MAX_MEMORY");
+  const countsData = limit === "maxmemory";
+  // `maxmemory` can't exceed the default, which is a share of the available memory.
+  const canGrow = values.maxmemory && limitFor(values.maxmemory) < defaultOf(available).bytes;
+  const host = available.source === "physical memory" ? "machine" : "container";
+  return {
+    nameOf,
+    countedBytes: (bytes) => (countsData ? dataLimitOf(bytes) : bytes),
+    moreMemory: canGrow || !countsData ? `raise ${limit}` : `give the ${host} more memory`,
+  };
+}
+
+/** Undefined if the setting's variable is in effect, or if no directive would be. */
+function directiveFor(setting: SettingName, values: Values, own: Variables): string | undefined {
+  // Without its quotes, this directive would read as an abbreviation.
+  if (setting === "DATA_DIR") return setting in own ? undefined : "`dir`";
+  const directive = DIRECTIVE_OF[setting];
+  if (directive?.startsWith("tls-") && !values["tls-port"]) return undefined;
+  if (directive === undefined || !(setting in own)) return directive;
+  // A directive wins over its variable, except that KVNODE_HOST remains the address for HTTP.
+  return values[directive] && setting !== "HOST" ? directive : undefined;
+}
