@@ -45,3 +45,6 @@ export function unquoted(value: string): string {
   if (!value.startsWith('"')) return value;
   return value.includes("\\") ? JSON.parse(value) : value.slice(1, -1);
 }
+
+/** The highest MAX_VALUE_BYTES. */
+export const VALUE_BYTES_MAX = 64 * 1024 ** 2;

@@ -19,8 +19,6 @@ export interface LoggerOptions {
   readonly logFormat: "pretty" | "json";
   /** Selects fields that the pretty format shows only at `debug` level. JSON always has them. */
   readonly isDetail?: (field: string) => boolean;
-  /** Changes the `reason` of each event. */
-  readonly reword?: ((reason: string) => string) | undefined;
 }
 
 interface Event {
@@ -31,7 +29,7 @@ interface Event {
 
 /** Creates a logger that writes events at or above the configured level. */
 export function createLogger(options: LoggerOptions, write = writeLine): Logger {
-  const { nodeId, logLevel, logFormat, reword, isDetail = () => false } = options;
+  const { nodeId, logLevel, logFormat, isDetail = () => false } = options;
   const least = logLevel in LEVELS ? LEVELS[logLevel as Level] : Number.POSITIVE_INFINITY;
   const hides = logLevel === "debug" ? () => false : isDetail;
   const colors = picocolors.createColors(Boolean(process.stdout.isTTY) && !process.env.NO_COLOR);
@@ -41,8 +39,7 @@ export function createLogger(options: LoggerOptions, write = writeLine): Logger 
     return (event: string, fields: LogFields = {}) => {
       const isAudit = event === "audit" && logLevel in LEVELS;
       if (!isShown && !isAudit) return;
-      const reason = typeof fields.reason === "string" && reword?.(fields.reason);
-      write(toLine({ level, event, fields: reason ? { ...fields, reason } : fields }));
+      write(toLine({ level, event, fields }));
     };
   };
   return { debug: at("debug"), info: at("info"), warn: at("warn"), error: at("error") };

@@ -3,6 +3,7 @@
  * role may see them, so audit lines, failed logins, security gaps and stack traces are left out.
  */
 
+import { named, type SettingKey } from "../terms.ts";
 import { count, duration } from "../words.ts";
 import type { LogEvent } from "./log-events.ts";
 
@@ -31,7 +32,7 @@ const SENTENCES: Partial<Record<LogEvent, string>> = {
   "node.stopping": "The node is stopping.",
   "node.stalled": "The node answered nobody for {durationMs}.",
   "settings.differ": "A setting differs from the stored one.",
-  "member.unlisted": "The node is missing from its own MEMBERS.",
+  "member.unlisted": "The node is missing from its own {MEMBERS}.",
   "address.misleading": "A node advertises the wrong address.",
   "storage.failed": "The disk is full or failing.",
   "storage.recovered": "The disk works again.",
@@ -40,7 +41,7 @@ const SENTENCES: Partial<Record<LogEvent, string>> = {
   "storage.compacted": "The database was rewritten without its unused space.",
   "storage.uncompacted": "The database could not be made smaller.",
   "upgrade.complete": "All nodes run this release.",
-  "connections.crowded": "{open} connections exceeded MAX_CONNECTIONS, so idle ones were closed.",
+  "connections.crowded": "{open} connections exceeded {MAX_CONNECTIONS}, so idle ones were closed.",
   "certificate.renewed": "The node loaded a certificate that is valid until {validUntil}.",
   "certificate.unusable": "The new TLS files can't be used.",
   "certificate.expiring": "The certificate {subject} in {file} is valid only until {validUntil}.",
@@ -52,8 +53,8 @@ const SENTENCES: Partial<Record<LogEvent, string>> = {
   "keys.repaired": "Keys that lacked part of their changes were repaired: {count}.",
   "lost_writes.unsaved": "The writes that the group has lost can't be saved to a file.",
   "replica.rolled_back": "The node's data was rolled back.",
-  "memory.full": "The node has reached MAX_MEMORY.",
-  "memory.available": "The node is well below MAX_MEMORY again.",
+  "memory.full": "The node has reached {MAX_MEMORY}.",
+  "memory.available": "The node is well below {MAX_MEMORY} again.",
   "memory.differs": "The nodes have different memory limits.",
   "replication.paused": "The leader has stopped sending data to this node.",
   "group.founded": "The node created a new group.",
@@ -79,7 +80,7 @@ const SENTENCES: Partial<Record<LogEvent, string>> = {
   "follower.lost": "The link to {address} broke.",
   "follower.unreachable": "{address} is unreachable.",
   "follower.behind": "{follower} fell behind and is catching up.",
-  "follower.paused": "{follower} is sent no data, because it would exceed its MAX_MEMORY.",
+  "follower.paused": "{follower} is sent no data, because it would exceed its {MAX_MEMORY}.",
   "follower.resumed": "{follower} has room again and is catching up.",
   "follower.stale": "The node missed purged deletes and is being rebuilt from a snapshot.",
   "follower.snapshot": "The node lacks much of the data and is being filled from a snapshot.",
@@ -130,7 +131,9 @@ export class RecentEvents {
   }
 }
 
+/** A placeholder names a field of the event or, in capitals, a setting. */
 function shown(name: string, value: unknown): string {
+  if (name === name.toUpperCase()) return named(name as SettingKey);
   return name.endsWith("Ms") ? duration(Number(value)) : String(value ?? "a node");
 }
 

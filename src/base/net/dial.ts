@@ -14,6 +14,7 @@ import { hostnameOf, withoutMapping } from "../loopback.ts";
 import { systemRandom } from "../random.ts";
 import type { TimeoutClock } from "../scheduling/long-work.ts";
 import { systemClock } from "../scheduling/system-clock.ts";
+import { named } from "../terms.ts";
 import { HANDSHAKE_STEP_MS, startWatchdog } from "../watchdog.ts";
 import { tlsFailureOf } from "./tls-failure.ts";
 
@@ -228,10 +229,11 @@ export async function whyClosed(address: string, socket?: Socket): Promise<Error
   const triedTls = socket === undefined ? tlsFor(address) !== undefined : overTls(socket);
   return new DialError(
     triedTls
-      ? `${host} closed the connection: if it has TLS_CLIENT_CA, give this node a certificate ` +
-          "with clientAuth from the nodes' CA, followed by any intermediate CA certificates"
-      : `${host} uses TLS, but this node uses plain HTTP: set TLS_CA, TLS_CERT and TLS_KEY on ` +
-          "this node",
+      ? `${host} closed the connection: if it has ${named("TLS_CLIENT_CA")}, give this node a ` +
+          "certificate with clientAuth from the nodes' CA, followed by any intermediate CA " +
+          "certificates"
+      : `${host} uses TLS, but this node uses plain HTTP: set ${named("TLS_CA")}, ` +
+          `${named("TLS_CERT")} and ${named("TLS_KEY")} on this node`,
   );
 }
 

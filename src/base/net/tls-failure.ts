@@ -1,5 +1,6 @@
 /** Classifies failed TLS handshakes, and explains each class with what to do about it. */
 import { hostnameOf } from "../loopback.ts";
+import { named } from "../terms.ts";
 
 /**
  * Makes every certificate in a CA file a trust anchor, as in Go and curl. By default the runtime
@@ -44,8 +45,8 @@ export function whyUntrusted(
   const unknown = `${its} is signed by an unknown CA`;
   return {
     client:
-      `${host} requires a client certificate: present one signed by its TLS_CLIENT_CA, ` +
-      "followed by any intermediate CA certificates",
+      `${host} requires a client certificate: present one signed by its ` +
+      `${named("TLS_CLIENT_CA")}, followed by any intermediate CA certificates`,
     expired:
       `${its} has expired, or a CA certificate in its chain has: renew the expired one, or ` +
       "check this machine's clock",
@@ -60,7 +61,7 @@ export function whyUntrusted(
     root: `${unknown}: add the root certificate of its chain to ${setting}`,
     issuer:
       `${unknown}, or its chain is incomplete: add the CA that issued it to ${setting}, or ` +
-      "append the intermediate CA certificates to that node's TLS_CERT",
+      `append the intermediate CA certificates to that node's ${named("TLS_CERT")}`,
     chain:
       `${its} has an invalid chain (a bad signature, a violated CA constraint or an unsupported ` +
       "extension): find the faulty certificate with openssl verify, and reissue it",

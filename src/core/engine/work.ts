@@ -6,6 +6,7 @@
 import { roundBytes } from "#base/bytes.ts";
 import { type KvError, refusal } from "#base/errors.ts";
 import { madeProgress, STEP_BYTES } from "#base/progress.ts";
+import { moreMemory, named } from "#base/terms.ts";
 import { utf8Length } from "#base/utf8.ts";
 import type { ReadSource } from "../contracts/interfaces/proposer.ts";
 import { BATCH_TOUCHED_BYTES_MAX, touchesTooMuch } from "../contracts/requests/transaction.ts";
@@ -254,8 +255,8 @@ export class Work {
     if (bytes <= bytesMax) return;
     throw refusal(
       "too_large",
-      `The request needs at least ${bytes} bytes of memory, but MAX_MEMORY leaves ` +
-        `${roundBytes(bytesMax)} for it, so nothing was changed; split it, or raise MAX_MEMORY.`,
+      `The request needs at least ${bytes} bytes of memory, but ${named("MAX_MEMORY")} leaves ` +
+        `${roundBytes(bytesMax)} for it, so nothing was changed; split it, or ${moreMemory()}.`,
     );
   }
 

@@ -2,6 +2,8 @@
  * The links from a leader or candidate to all other members. Each has an *index*, its position in
  * the member list without this node. A leader's learners come after the members.
  */
+
+import { named } from "#base/terms.ts";
 import { INJECTED_BUG } from "../contracts/injected-bug.ts";
 import type { Builds } from "./builds.ts";
 import type { LinkPool } from "./link-pool.ts";
@@ -139,8 +141,8 @@ export class PeerLinks {
       return false;
     }
     peer.reject(
-      `${peer.address} and ${address} both point to ${peer.peer?.node}, which counts only ` +
-        "once; correct their DNS entries, or list the node only once in FOLLOWERS",
+      `${peer.address} and ${address} both point to ${peer.peer?.node}, which counts only once; ` +
+        `correct their DNS entries, or list the node only once in ${named("FOLLOWERS")}`,
     );
     for (const name of [peer.address, address]) {
       this.#options.pool.check(name);

@@ -4,6 +4,7 @@
  */
 import type { Logger } from "#base/logging/log.ts";
 import type { ProcessClock } from "#base/scheduling/process-clock.ts";
+import { named } from "#base/terms.ts";
 import type { HelloMessage } from "../contracts/protocol/messages.ts";
 import { REFUSED } from "../contracts/protocol/protocol.ts";
 import { dialLink } from "./handshake.ts";
@@ -86,9 +87,9 @@ export class Reachability {
     const isBlocked = (leader: string) => isBlockedLeader(this.#peers.get(leader));
     if (!peer || leaders.length === 0 || !leaders.every(isBlocked)) return undefined;
     return (
-      `This node hears its leader, but can't connect to it at ${address} ` +
-      `(${reasonOf(peer)}), so it can't forward requests. Check the firewall between them, ` +
-      "and the leader's ADDRESS."
+      `This node hears its leader, but can't connect to it at ${address} (${reasonOf(peer)}), so ` +
+      "it can't forward requests. Check the firewall between them, and the leader's " +
+      `${named("ADDRESS")}.`
     );
   }
 

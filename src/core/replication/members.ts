@@ -6,6 +6,7 @@
  */
 
 import { isLoopback, isSamePlace } from "#base/loopback.ts";
+import { named } from "#base/terms.ts";
 import type { GroupRecord } from "../contracts/protocol/group-record.ts";
 import type { Member } from "../links/peer-link.ts";
 
@@ -46,8 +47,9 @@ export function moveMembers(
     return { ...record, identity: { ...identity, members } };
   }
   return (
-    `MEMBERS is ignored: it must list all ${known.length} members in the order of ` +
-    `${known.join(", ")}, with this node's ADDRESS, ${address}, as number ${slot + 1}.`
+    `${named("MEMBERS")} is ignored: it must list all ${known.length} members in the order of ` +
+    `${known.join(", ")}, with this node's ${named("ADDRESS")}, ${address}, as number ` +
+    `${slot + 1}.`
   );
 }
 
@@ -70,7 +72,7 @@ export function configuredMembers(
 
 /** Returns advice for members that have moved, as part of a sentence. */
 export function howToMove(members: readonly string[]): string {
-  return `start each node of the group once with MEMBERS=${members.join(",")}`;
+  return `start each node of the group once with ${named("MEMBERS")}=${members.join(",")}`;
 }
 
 /** The settings of a group, either configured on a node or stored in the group. */
@@ -99,15 +101,15 @@ export function settingsThatDiffer(
     ];
     const orMove = moved === undefined ? "" : `, or, if they have moved, ${howToMove(moved)}`;
     sentences.push(
-      `ADDRESS and FOLLOWERS ${differences.join(" and ")}. This is ignored, because a group ` +
-        `keeps its stored members: ${group.members.join(", ")}. Start its nodes at these ` +
-        `addresses${orMove}; to add or remove one, use kvnode member.`,
+      `${named("ADDRESS")} and ${named("FOLLOWERS")} ${differences.join(" and ")}. This is ` +
+        `ignored, because a group keeps its stored members: ${group.members.join(", ")}. Start ` +
+        `its nodes at these addresses${orMove}; to add or remove one, use kvnode member.`,
     );
   }
   if (configured.writeQuorum !== group.writeQuorum) {
     sentences.push(
-      `WRITE_QUORUM is ${configured.writeQuorum}, but it is ignored because the group ` +
-        `already has a write quorum of ${group.writeQuorum}. Change it with PATCH /config.`,
+      `${named("WRITE_QUORUM")} is ${configured.writeQuorum}, but it is ignored because the ` +
+        `group already has a write quorum of ${group.writeQuorum}. Change it with PATCH /config.`,
     );
   }
   return sentences;

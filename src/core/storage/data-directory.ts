@@ -19,6 +19,7 @@ import { dirname, join } from "node:path";
 import { attempt } from "#base/attempt.ts";
 import { DATABASE_FILE } from "#base/data-names.ts";
 import { syncDirectory } from "#base/files/drive.ts";
+import { named } from "#base/terms.ts";
 import { StorageError } from "../contracts/interfaces/storage.ts";
 import { type DirectoryLock, lockDirectory } from "./directory-lock.ts";
 import { damageError, toOpeningError } from "./disk-error.ts";
@@ -117,7 +118,9 @@ function makeDirectory(directory: string): void {
 function checkFile(path: string, schema: Schema): void {
   const found = statSync(path);
   if (!found.isFile()) {
-    throw new StorageError(`${path} is not a file; move it away, or choose another DATA_DIR.`);
+    throw new StorageError(
+      `${path} is not a file; move it away, or choose another ${named("DATA_DIR")}.`,
+    );
   }
   if (found.size > 0) return;
   const problem = `${path} is empty, so it was truncated or replaced`;

@@ -3,6 +3,7 @@
 import { Database } from "bun:sqlite";
 import { dirname } from "node:path";
 import { FLUSHES_DRIVE, syncDirectory } from "#base/files/drive.ts";
+import { named } from "#base/terms.ts";
 import { StorageError } from "../contracts/interfaces/storage.ts";
 import { damageError, oneLine, toOpeningError } from "./disk-error.ts";
 import { migrate, NODE_SCHEMA, readPragma, SCHEMAS, type Schema, versionOf } from "./schema.ts";
@@ -68,13 +69,15 @@ function checkOwner(database: Database, path: string, schema: Schema): void {
   const other = SCHEMAS.find((one) => one.applicationId === applicationId);
   if (other !== undefined && other !== schema) {
     throw new StorageError(
-      `${path} is the database of ${other.owner}, but this is ${schema.owner}; choose ` +
-        "another DATA_DIR.",
+      `${path} is the database of ${other.owner}, but this is ${schema.owner}; choose another ` +
+        `${named("DATA_DIR")}.`,
     );
   }
   if (other === undefined) {
     const problem = `${path} is the database of another program, or its header is damaged`;
-    throw damageError("corrupt", problem, { advice: "move it away, or choose another DATA_DIR" });
+    throw damageError("corrupt", problem, {
+      advice: `move it away, or choose another ${named("DATA_DIR")}`,
+    });
   }
   const version = versionOf(database);
   if (version > schema.migrations.length) {

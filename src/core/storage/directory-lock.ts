@@ -8,6 +8,7 @@ import { randomUUID } from "node:crypto";
 import { rmSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { attempt } from "#base/attempt.ts";
+import { named } from "#base/terms.ts";
 import { StorageError } from "../contracts/interfaces/storage.ts";
 import { primaryCodeOf, toOpeningError } from "./disk-error.ts";
 
@@ -58,8 +59,8 @@ function refusalOf(error: unknown, path: string, database: Database | undefined)
   }
   if (code === "BUSY") {
     return new StorageError(
-      `The directory ${dirname(path)} is in use${holder}; stop that node, or give ` +
-        "this one its own DATA_DIR.",
+      `The directory ${dirname(path)} is in use${holder}; stop that node, or give this one its ` +
+        `own ${named("DATA_DIR")}.`,
     );
   }
   if (code === "NOTADB" || code === "CORRUPT") {

@@ -4,6 +4,7 @@
  * only if it is whole and has the hash of the database.
  */
 import { closeSync, existsSync, openSync, readSync, statSync } from "node:fs";
+import { named } from "#base/terms.ts";
 import { Replica } from "../entries/replica.ts";
 import { COMMIT_ROOM_BYTES, freeDiskBytes } from "./compaction.ts";
 import { imagePathOf, logPathsOf, removeImage } from "./data-directory.ts";
@@ -65,7 +66,9 @@ export function* readImage(context: ImageContext): Generator<undefined, Image> {
     const from = new FrameReader(handle);
     if (from.number() !== build) throw new NoImage("Another build of kvnode wrote the image.");
     // An image includes the store's garbage, so the rows may need less memory.
-    if (from.number() > maxMemoryBytes) throw new NoImage("MAX_MEMORY is smaller than before.");
+    if (from.number() > maxMemoryBytes) {
+      throw new NoImage(`${named("MAX_MEMORY")} is smaller than before.`);
+    }
     if (from.number() !== (yield* hashDatabase(databasePath))) {
       throw new NoImage("The database is not the one that the image was written for.");
     }

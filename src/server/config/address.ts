@@ -2,6 +2,7 @@
 
 import { tryParse } from "#base/json-text.ts";
 import { isLoopback } from "#base/loopback.ts";
+import { named } from "#base/terms.ts";
 import { withoutQuotes } from "./clean-value.ts";
 import { NotAllowed, parseName, quoteGiven } from "./setting.ts";
 
@@ -163,8 +164,8 @@ export function whyMisleading(
   if (other === undefined || !isLoopback(address)) return undefined;
   const example = address.replace(/^http:\/\/.*(?=:)/, `http://${nodeId}`);
   return (
-    `ADDRESS is ${address}, which ${other} can't use to reach this node: set it to a URL ` +
-    `that other machines can reach, such as ${example}.`
+    `${named("ADDRESS")} is ${address}, which ${other} can't use to reach this node: set it to a ` +
+    `URL that other machines can reach, such as ${example}.`
   );
 }
 
@@ -181,5 +182,5 @@ export function parseHost(text: string): string {
 function whyNoHost(text: string): string {
   if (text === "*") return "; use 0.0.0.0 for all interfaces";
   if (text.includes("%")) return "; zone IDs are not supported, so use :: instead";
-  return /:\d+\/?$|:\/\//.test(text) ? "; set the port separately, in PORT" : "";
+  return /:\d+\/?$|:\/\//.test(text) ? `; set the port separately, in ${named("PORT")}` : "";
 }

@@ -14,16 +14,17 @@ const LETTERS_MIN = 6;
 /** From this length on, a name with two typos still matches only one setting. */
 const LETTERS_FOR_TWO_TYPOS = 9;
 
-/** Returns one warning for each such variable, sorted by name. */
+/** Returns one warning for each such variable, sorted by name. Settings need the `prefix`. */
 export function misspelledVariables(
   env: Readonly<Record<string, string | undefined>>,
+  prefix = "",
 ): readonly string[] {
   return Object.keys(env)
     .sort()
     .flatMap((variable) => {
       const meant = env[variable] === undefined ? undefined : meantBy(variable, env[variable]);
       if (meant === undefined || env[meant] !== undefined) return [];
-      return [`${quoteName(variable)} is not a setting: did you mean ${meant}?`];
+      return [`${quoteName(variable)} is not a setting: did you mean ${prefix}${meant}?`];
     });
 }
 

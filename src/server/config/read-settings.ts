@@ -2,6 +2,8 @@
  * Reads a node's settings from flags and the environment, as defined in table.ts, and validates
  * their combination. Flags take precedence over the environment.
  */
+
+import { named } from "#base/terms.ts";
 import { defaultAddress, whyMisleading } from "./address.ts";
 import { cleanValue, suspiciousCharacterHint, trimAll } from "./clean-value.ts";
 import { misspelledVariables } from "./misspelled.ts";
@@ -21,6 +23,8 @@ import {
 
 export interface SettingSources {
   readonly env: Environment;
+  /** What the user has written before each name in `env`. */
+  readonly prefix?: string;
   /** Keyed by variable name or alias: `--write-quorum` becomes WRITE_QUORUM. */
   readonly flags?: Environment;
   /** Values that are already validated. They take precedence over both. */
@@ -107,7 +111,8 @@ function refuseHttps(given: ReadonlyMap<SettingName, Given>): void {
     const one = given.get(name);
     if (one === undefined || !/https:\/\//i.test(cleanValue(one.text))) continue;
     throw new SettingError(
-      `${showGiven(name, one)} is not allowed: set TLS_CERT and TLS_KEY to use https, or use http.`,
+      `${showGiven(name, one)} is not allowed: set ${named("TLS_CERT")} and ${named("TLS_KEY")} ` +
+        "to use https, or use http.",
     );
   }
 }
@@ -195,8 +200,10 @@ function parseGiven(name: SettingName, given: Given, env: Environment): unknown 
 const NOT_UTF8 = "it is not valid UTF-8: save the file it comes from as UTF-8";
 
 /** Finds this setting's values in the flags or, if no flag sets it, in the environment. */
-function findGiven(names: readonly string[], { flags = {}, env }: SettingSources): Given[] {
-  for (const [values, label] of [[flags, flagOf] as const, [env, String] as const]) {
+function findGiven(names: readonly string[], sources: SettingSources): Given[] {
+  const { flags = {}, env, prefix = "" } = sources;
+  const variableOf = (name: string) => prefix + name;
+  for (const [values, label] of [[flags, flagOf] as const, [env, variableOf] as const]) {
     const given = names.flatMap((name) => {
       const text = values[name];
       return text === undefined ? [] : [{ label: label(name), text }];

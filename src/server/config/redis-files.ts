@@ -1,6 +1,7 @@
 /** Finds the data that Redis has left in a directory. An ordinary node does not load it. */
 import { existsSync } from "node:fs";
 import { resolve } from "node:path";
+import { named } from "#base/terms.ts";
 import { shellWord } from "#base/words.ts";
 import type { GroupNodeSettings } from "./settings.ts";
 
@@ -22,7 +23,10 @@ export function unloadedInDataDirectory(settings: GroupNodeSettings): string | u
   const { dataDirectory, members } = settings;
   const path = members && dataDirectory && redisFileIn(dataDirectory);
   if (!path) return undefined;
-  return whyNoGroup(path, `without MEMBERS, and run \`kvnode import ${shellWord(path)}\``);
+  return whyNoGroup(
+    path,
+    `without ${named("MEMBERS")}, and run \`kvnode import ${shellWord(path)}\``,
+  );
 }
 
 /** The node may be a member that has lost its data, and the files may be months old. */

@@ -1,4 +1,6 @@
 /** Points those who configure an ordinary node as they would Redis to `kvnode redis-server`. */
+
+import { named } from "#base/terms.ts";
 import type { Environment } from "./setting.ts";
 import type { SettingName } from "./table.ts";
 
@@ -30,8 +32,8 @@ export function redisVariables(env: Environment, given: ReadonlySet<SettingName>
       : /^(PASS(WORD)?(_FILE)?|REQUIREPASS|ACLFILE)$/.test(name);
     if (isPassword && !given.has("TOKENS_FILE")) {
       return (
-        `${variable} does not protect this node: set TOKENS_FILE, or run kvnode redis-server ` +
-        "with --requirepass."
+        `${variable} does not protect this node: set ${named("TOKENS_FILE")}, or run kvnode ` +
+        "redis-server with --requirepass."
       );
     }
     return hasFlags ? `${variable} has no effect: ${POINTER}.` : [];
@@ -41,5 +43,8 @@ export function redisVariables(env: Environment, given: ReadonlySet<SettingName>
 /** The HTTP server rejects a Redis command before any handler sees it, so only this can warn. */
 export function httpOnRedisPort(port: number, redisPort: number | undefined): string[] {
   if (port !== 6379 || redisPort !== undefined) return [];
-  return ["Port 6379 serves HTTP, not Redis clients: use --redis-port 6379 instead of --port."];
+  return [
+    `Port 6379 serves HTTP, not Redis clients: set ${named("REDIS_PORT")} to 6379 instead of ` +
+      `${named("PORT")}.`,
+  ];
 }

@@ -3,6 +3,7 @@
 import { join, resolve } from "node:path";
 import { formatDuration } from "#base/duration.ts";
 import { isLoopback, isSamePlace } from "#base/loopback.ts";
+import { named } from "#base/terms.ts";
 import {
   DEFAULT_WRITE_QUORUM,
   defaultWriteQuorum,
@@ -23,7 +24,7 @@ import type {
   Settings,
   WorkerSettings,
 } from "./settings.ts";
-import { type Parsed, SETTINGS, type SettingsOf, settingsOf } from "./table.ts";
+import { type Parsed, SETTINGS, type SettingName, type SettingsOf, settingsOf } from "./table.ts";
 
 /** A group's quorum counts followers. A partition's counts replicas, including the primary. */
 const DEFAULT_REPLICA_QUORUM = 2;
@@ -65,8 +66,8 @@ function resolveGroupNode(
 ): Resolved<GroupNodeSettings> {
   if (parsed.CONTROLLER !== undefined) {
     throw new SettingError(
-      `CONTROLLER="${parsed.CONTROLLER}" is not allowed: a ${role} has no controller. ` +
-        "Remove it, or make this node a worker (ROLE=worker).",
+      `${named("CONTROLLER")}="${parsed.CONTROLLER}" is not allowed: a ${role} has no ` +
+        `controller. Remove it, or make this node a worker (${named("ROLE")}=worker).`,
     );
   }
   const given = { ...settingsOf(role, parsed), ...common };
@@ -101,20 +102,21 @@ function resolveFromMembers(parsed: Parsed, terminal: boolean): Resolved<GroupNo
   const slot = members.findIndex((member) => isSamePlace(member, address));
   if (slot < 0 && failoverMs !== undefined && isLoopback(address) && !members.some(isLoopback)) {
     throw new SettingError(
-      `MEMBERS="${members.join(",")}" is not allowed: these nodes can't reach this node's ` +
-        `ADDRESS, ${address}; set ADDRESS to the URL at which they can.`,
+      `${named("MEMBERS")}="${members.join(",")}" is not allowed: these nodes can't reach this ` +
+        `node's ${named("ADDRESS")}, ${address}; set ${named("ADDRESS")} to the URL at which ` +
+        "they can.",
     );
   }
   const role = slot === 0 && failoverMs !== undefined ? "leader" : "follower";
-  const named = { NODE_ID: slot < 0 ? nameAfter(address) : `node${slot + 1}`, ...parsed };
-  const common = { ...resolveCommon(role, named, terminal), address: members[slot] ?? address };
+  const withId = { NODE_ID: slot < 0 ? nameAfter(address) : `node${slot + 1}`, ...parsed };
+  const common = { ...resolveCommon(role, withId, terminal), address: members[slot] ?? address };
   const others = members.filter((_, at) => at !== slot);
   const { WRITE_QUORUM: quorum = 0 } = parsed;
   if (role === "leader" && quorum > others.length) {
     throw new SettingError(
-      `WRITE_QUORUM="${quorum}" is not allowed: expected a whole number from 0 to ` +
-        `${others.length}, the number of other nodes in MEMBERS. To add this node to a running ` +
-        "group, list one of that group's members first in MEMBERS.",
+      `${named("WRITE_QUORUM")}="${quorum}" is not allowed: expected a whole number from 0 to ` +
+        `${others.length}, the number of other nodes in ${named("MEMBERS")}. To add this node to ` +
+        `a running group, list one of that group's members first in ${named("MEMBERS")}.`,
     );
   }
   return resolveGroupNode(role, common, { ...parsed, FOLLOWERS: others });
@@ -133,7 +135,8 @@ function resolveWorker(common: Computed, parsed: Parsed): Resolved<WorkerSetting
   const controllers = parsed.CONTROLLER;
   if (controllers === undefined) {
     throw new SettingError(
-      "CONTROLLER is missing: a worker needs its controller's URL, such as http://controller:8000.",
+      `${named("CONTROLLER")} is missing: a worker needs its controller's URL, such as ` +
+        "http://controller:8000.",
     );
   }
   const given = { ...settingsOf("worker", parsed), ...common };
@@ -167,7 +170,7 @@ function resolveController(common: Computed, parsed: Parsed): Resolved<Controlle
 }
 
 function refuseItself(
-  variable: string,
+  setting: SettingName,
   itself: Role,
   addresses: readonly string[],
   { port, address }: CommonSettings,
@@ -177,8 +180,8 @@ function refuseItself(
   );
   if (own === undefined) return;
   throw new SettingError(
-    `${variable} is not allowed: ${own} is this ${itself}'s own address; remove it, or give ` +
-      "each node its own port.",
+    `${named(setting)} is not allowed: ${own} is this ${itself}'s own address; remove it, ` +
+      "or give each node its own port.",
   );
 }
 
@@ -194,8 +197,8 @@ function resolveQuorum(
   if (role === "follower" || value <= followers) return { value, note: "" };
   if (requested !== undefined) {
     throw new SettingError(
-      `WRITE_QUORUM="${requested}" is not allowed: expected a whole number from 0 to ` +
-        `${followers}, the number of followers in FOLLOWERS.`,
+      `${named("WRITE_QUORUM")}="${requested}" is not allowed: expected a whole number from 0 to ` +
+        `${followers}, the number of followers in ${named("FOLLOWERS")}.`,
     );
   }
   const note = ` (the default ${DEFAULT_WRITE_QUORUM} exceeds the number of followers)`;
@@ -207,11 +210,14 @@ function resolveReplicas(parsed: Parsed, noticedMs: number | undefined): Resolve
   const given = settingsOf("leader", parsed);
   if (given.redisPort === given.port) {
     throw new SettingError(
-      "REDIS_PORT and PORT are the same: choose a different port for one of them.",
+      `${named("REDIS_PORT")} and ${named("PORT")} are the same: choose a different port for one ` +
+        "of them.",
     );
   }
   if (parsed.EVICTION_DATABASES !== undefined && parsed.EVICTION === undefined) {
-    throw new SettingError("EVICTION_DATABASES needs a policy: set EVICTION too, such as to lru.");
+    throw new SettingError(
+      `${named("EVICTION_DATABASES")} needs a policy: set ${named("EVICTION")} too.`,
+    );
   }
   const delay = resolveDelay(given);
   const memory = resolveMemory(parsed);
@@ -232,11 +238,13 @@ function resolveReplicas(parsed: Parsed, noticedMs: number | undefined): Resolve
 
 /** A minimum alone means a constant delay. A maximum alone means a delay from 0 up to it. */
 function resolveDelay({ minDelayMs: minMs, maxDelayMs: maxMs }: SettingsOf<"leader">) {
-  if (maxMs === undefined) return { maxMs: minMs, note: minMs ? " (defaults to MIN_DELAY)" : "" };
+  if (maxMs === undefined) {
+    return { maxMs: minMs, note: minMs ? ` (defaults to ${named("MIN_DELAY")})` : "" };
+  }
   if (minMs <= maxMs) return { maxMs, note: "" };
   throw new SettingError(
-    `MIN_DELAY="${formatDuration(minMs)}" is not allowed: it must not exceed ` +
-      `MAX_DELAY, which is ${formatDuration(maxMs)}.`,
+    `${named("MIN_DELAY")}="${formatDuration(minMs)}" is not allowed: it must not exceed ` +
+      `${named("MAX_DELAY")}, which is ${formatDuration(maxMs)}.`,
   );
 }
 
@@ -245,9 +253,10 @@ function checkLiveness(given: SettingsOf<"worker" | "controller">): void {
   const { heartbeatIntervalMs, heartbeatTimeoutMs } = given;
   if (heartbeatTimeoutMs > heartbeatIntervalMs) return;
   throw new SettingError(
-    `HEARTBEAT_TIMEOUT="${formatDuration(heartbeatTimeoutMs)}" is not allowed: it must be ` +
-      `longer than HEARTBEAT_INTERVAL, which is ${formatDuration(heartbeatIntervalMs)} (use ` +
-      "the same values on the controller and the workers).",
+    `${named("HEARTBEAT_TIMEOUT")}="${formatDuration(heartbeatTimeoutMs)}" is not allowed: it ` +
+      `must be longer than ${named("HEARTBEAT_INTERVAL")}, which is ` +
+      `${formatDuration(heartbeatIntervalMs)} (use the same values on the controller and the ` +
+      "workers).",
   );
 }
 
@@ -259,13 +268,13 @@ function resolveReplicaQuorum(parsed: Parsed): Quorum<number | undefined> {
   const { WRITE_QUORUM: requested, REPLICAS: replicas = SETTINGS.REPLICAS.default } = parsed;
   if (requested === undefined) {
     if (replicas >= DEFAULT_REPLICA_QUORUM) return { value: undefined, note: "" };
-    const note = ` (the default ${DEFAULT_REPLICA_QUORUM} exceeds REPLICAS)`;
+    const note = ` (the default ${DEFAULT_REPLICA_QUORUM} exceeds ${named("REPLICAS")})`;
     return { value: replicas, note };
   }
   if (requested >= 1 && requested <= replicas) return { value: requested, note: "" };
   const hint = parsed.REPLICAS === undefined ? ` (${replicas} by default): raise both` : "";
   throw new SettingError(
-    `WRITE_QUORUM="${requested}" is not allowed: expected a whole number from 1 to ${replicas}, ` +
-      `the value of REPLICAS${hint}.`,
+    `${named("WRITE_QUORUM")}="${requested}" is not allowed: expected a whole number from 1 to ` +
+      `${replicas}, the value of ${named("REPLICAS")}${hint}.`,
   );
 }

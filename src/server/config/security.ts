@@ -1,6 +1,7 @@
 /** Validates the TLS, token and peer secret settings, and reports what they leave unprotected. */
 import { readFileSync } from "node:fs";
 import { isLoopbackHost } from "#base/loopback.ts";
+import { named } from "#base/terms.ts";
 import { parseSecrets } from "./paths.ts";
 import { NotAllowed, SettingError } from "./setting.ts";
 import type { CommonSettings, SecuritySettings } from "./settings.ts";
@@ -22,14 +23,14 @@ const NEEDS = [
 export function resolveSecurity(parsed: Parsed, host: string): SecuritySettings {
   for (const [given, needed] of NEEDS) {
     if (parsed[given] === undefined || parsed[needed] !== undefined) continue;
-    throw new SettingError(`${needed} is missing: set it too, or remove ${given}.`);
+    throw new SettingError(`${named(needed)} is missing: set it too, or remove ${named(given)}.`);
   }
   const { TLS_CERT, TLS_CA, TLS_LINKS, FOLLOWERS = [], MEMBERS, CONTROLLER } = parsed;
   const dials = FOLLOWERS.length > 0 || (MEMBERS ?? CONTROLLER ?? parsed.CONTROLLER_STORE);
   if (TLS_CERT !== undefined && TLS_CA === undefined && dials) {
     throw new SettingError(
-      "TLS_CA is missing: set it to the certificate file of the private CA that signed the " +
-        "nodes' certificates; kvnode certificates creates one.",
+      `${named("TLS_CA")} is missing: set it to the certificate file of the private CA that ` +
+        "signed the nodes' certificates; kvnode certificates creates one.",
     );
   }
   return {
@@ -47,7 +48,9 @@ export function resolveSecurity(parsed: Parsed, host: string): SecuritySettings 
 function secretsOf({ PEER_SECRET: given, PEER_SECRET_FILE: path }: Parsed) {
   if (path === undefined) return given;
   if (given !== undefined) {
-    throw new SettingError("PEER_SECRET and PEER_SECRET_FILE are both set: set only one.");
+    throw new SettingError(
+      `${named("PEER_SECRET")} and ${named("PEER_SECRET_FILE")} are both set: set only one.`,
+    );
   }
   try {
     return parseSecrets(readFileSync(path, "utf8"));
@@ -55,8 +58,8 @@ function secretsOf({ PEER_SECRET: given, PEER_SECRET_FILE: path }: Parsed) {
     const { code } = error as NodeJS.ErrnoException;
     throw new SettingError(
       error instanceof NotAllowed
-        ? `PEER_SECRET_FILE has invalid contents: ${error.message}.`
-        : `PEER_SECRET_FILE can't be read (${code}): check its path and permissions.`,
+        ? `${named("PEER_SECRET_FILE")} has invalid contents: ${error.message}.`
+        : `${named("PEER_SECRET_FILE")} can't be read (${code}): check its path and permissions.`,
     );
   }
 }
@@ -68,31 +71,33 @@ export function securityWarnings({ host, security, opensHttp }: CommonSettings):
   const protection =
     security.credentials === "password"
       ? "set requirepass, or bind 127.0.0.1"
-      : "set TOKENS_FILE, PEER_SECRET and TLS_CERT (docs/operate/security.md), or HOST=127.0.0.1";
+      : `set ${named("TOKENS_FILE")}, ${named("PEER_SECRET")} and ${named("TLS_CERT")} ` +
+        `(docs/operate/security.md), or ${named("HOST")}=127.0.0.1`;
   const hasTokens = tokensFile !== undefined;
   const hasTls = tls.TLS_CERT !== undefined;
   const sentences = [
     [security.isOpen, `This node is open to anyone who can reach it: ${protection}.`],
     [
       hasTokens && secrets === undefined,
-      "/peer is open, so anyone can pose as a node without a token: set PEER_SECRET.",
+      `/peer is open, so anyone can pose as a node without a token: set ${named("PEER_SECRET")}.`,
     ],
     [
       secrets?.includes(""),
-      "PEER_SECRET also admits nodes without a secret: remove its comma once every node has " +
-        "the secret.",
+      `${named("PEER_SECRET")} also admits nodes without a secret: remove its comma once every ` +
+        "node has the secret.",
     ],
     [
       secrets?.some(({ length }) => length > 0 && length < SECRET_LENGTH_LEAST),
-      "PEER_SECRET is short enough to be guessed: generate one with openssl rand -hex 32.",
+      `${named("PEER_SECRET")} is short enough to be guessed: generate one with openssl rand ` +
+        "-hex 32.",
     ],
     [
       isReachable && hasTokens && !hasTls,
-      "Tokens cross the network as plain text: set TLS_CERT and TLS_KEY.",
+      `Tokens cross the network as plain text: set ${named("TLS_CERT")} and ${named("TLS_KEY")}.`,
     ],
     [
       hasTls && !requiresTls,
-      "Links between nodes may be unencrypted: remove TLS_LINKS once all nodes have " +
+      `Links between nodes may be unencrypted: remove ${named("TLS_LINKS")} once all nodes have ` +
         "certificates.",
     ],
   ] as const;

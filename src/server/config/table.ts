@@ -6,6 +6,7 @@
 
 import { formatBytes, readBytes } from "#base/bytes.ts";
 import { adviceForPolicy, EVICTION_POLICIES } from "#base/eviction.ts";
+import { VALUE_BYTES_MAX } from "#base/value-bytes.ts";
 import {
   FOLLOWERS_MAX,
   parseAddress,
@@ -58,8 +59,6 @@ const BY_FIRST_WORKER = "set by the first worker";
 
 const KIB = 1024;
 const MIB = 1024 ** 2;
-
-export const VALUE_BYTES_MAX = 64 * MIB;
 
 /** The lowest MAX_MEMORY: what a busy process needs without data, plus a little room for data. */
 export const MEMORY_BYTES_MIN = 128 * MIB;

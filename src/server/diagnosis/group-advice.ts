@@ -1,6 +1,7 @@
 /** The advice for a group. Every command in it succeeds as printed. */
 
 import { maxOf } from "#base/arrays.ts";
+import { named } from "#base/terms.ts";
 import { anyOf, list, nodeAsSubject, nodeInSentence } from "#base/words.ts";
 import type { Note } from "#core/contracts/api/overview.ts";
 import type { LevelStatus, StatusAnswer } from "#core/contracts/api/status.ts";
@@ -131,8 +132,8 @@ function withoutLeader(problem: string, plan: Recovery, flags: TlsFlags): Note {
   }
   if (automaticFailover) {
     return advise(
-      ", but enough nodes are running to elect one. If there is none after FAILOVER_TIMEOUT, " +
-        "check the network between them, or promote one",
+      ", but enough nodes are running to elect one. If there is none after " +
+        `${named("FAILOVER_TIMEOUT")}, check the network between them, or promote one`,
     );
   }
   if (votesLacking > 0) {
@@ -255,7 +256,9 @@ export function sharedNameWarnings({ members }: Group): Note[] {
   return [...Map.groupBy(members, nameOf)].flatMap(([name, same]) => {
     if (same.length < 2 || name === "follower") return [];
     const who = list(same.map(({ address }) => address));
-    return note(`warning: ${who} share the name ${name}. Restart one with an unused NODE_ID.`);
+    return note(
+      `warning: ${who} share the name ${name}. Restart one with an unused ${named("NODE_ID")}.`,
+    );
   });
 }
 

@@ -1,6 +1,7 @@
 /** Warnings about memory, tombstones, disks, stalls, and settings that differ. */
 
 import { maxOf } from "#base/arrays.ts";
+import { named, type SettingKey } from "#base/terms.ts";
 import { list, nodeInSentence } from "#base/words.ts";
 import type { MemoryStatus } from "#core/contracts/api/memory.ts";
 import type { Note } from "#core/contracts/api/overview.ts";
@@ -36,7 +37,10 @@ export function resourceWarnings(nodes: readonly NodeResources[]): Note[] {
   // The default limits of similar machines differ a little.
   if (limits.some((limit) => limit < 0.95 * maxOf(limits))) {
     warnings.push(
-      note("warning: The nodes differ in MAX_MEMORY, so the smallest fills first. Use one value."),
+      note(
+        `warning: The nodes differ in ${named("MAX_MEMORY")}, so the smallest fills first. Use ` +
+          "one value.",
+      ),
     );
   }
   return [...warnings, ...differingDatabases(nodes), ...differingSettings(nodes)];
@@ -46,8 +50,8 @@ function differingDatabases(nodes: readonly NodeResources[]): Note[] {
   const byValue = Map.groupBy(nodes, ({ memory }) => memory?.evictionDatabases?.join() ?? "unset");
   if (byValue.size < 2) return [];
   const message =
-    `warning: The nodes differ in EVICTION_DATABASES: ${sidesOf(byValue)}. A leader evicts ` +
-    "only where all nodes with EVICTION allow it. Use one value.";
+    `warning: The nodes differ in ${named("EVICTION_DATABASES")}: ${sidesOf(byValue)}. A leader ` +
+    `evicts only where all nodes with ${named("EVICTION")} allow it. Use one value.`;
   return [note(message)];
 }
 
@@ -65,7 +69,8 @@ function differingSettings(nodes: readonly NodeResources[]): Note[] {
   );
   return [...Map.groupBy(all, ({ name }) => name)].flatMap(([name, reports]) => {
     const byValue = Map.groupBy(reports, ({ value }) => value);
-    const message = `warning: The nodes differ in ${name}: ${sidesOf(byValue)}. Use one value.`;
+    const setting = named(name as SettingKey);
+    const message = `warning: The nodes differ in ${setting}: ${sidesOf(byValue)}. Use one value.`;
     return byValue.size > 1 ? note(message) : [];
   });
 }
@@ -75,8 +80,8 @@ function warningsOf(resources: NodeResources): string[] {
   return [
     memory !== undefined && isHigh(memory) && memoryWarning(memory),
     hasManyTombstones(resources) &&
-      "Tombstones take over a tenth of MAX_MEMORY. Start the nodes that are down, or lower " +
-        "TOMBSTONE_MAX_BYTES.",
+      `Tombstones take over a tenth of ${named("MAX_MEMORY")}. Start the nodes that are down, or ` +
+        `lower ${named("TOMBSTONE_MAX_BYTES")}.`,
     disk?.slow === true && "The disk is slow, which delays writes. Check or replace it.",
     (stalls?.longestMs ?? 0) >= STALL_LONG_MS &&
       "The process stalled for over a second, which can cause an election. Check the machine's " +
@@ -96,8 +101,8 @@ function memoryWarning(memory: MemoryStatus): string {
   // A node that evicts hovers just below its limit.
   const state =
     percentOf({ ...memory, usedBytes: usedBytes - (cacheBytes ?? 0) }) >= 100
-      ? `MAX_MEMORY is reached, so ${effect}.`
-      : `${what} is above ${100 * MEMORY_HIGH}% of MAX_MEMORY; at 100%, ${effect}.`;
+      ? `${named("MAX_MEMORY")} is reached, so ${effect}.`
+      : `${what} is above ${100 * MEMORY_HIGH}% of ${named("MAX_MEMORY")}; at 100%, ${effect}.`;
   return `${state} ${refused}Find keys to delete with kvnode usage, or raise the limit.`;
 }
 

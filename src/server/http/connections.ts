@@ -28,6 +28,7 @@ import {
 } from "#base/net/open-files.ts";
 import { Owner } from "#base/scheduling/owner.ts";
 import { systemClock } from "#base/scheduling/system-clock.ts";
+import { named } from "#base/terms.ts";
 import { ReservedFiles } from "./reserved-files.ts";
 import { errorAnswer } from "./response/answers.ts";
 
@@ -149,7 +150,7 @@ export class Connections {
     const underWay = this.underWay();
     if (underWay <= this.#openMax || ALWAYS_ANSWERED.test(request.url)) return undefined;
     return this.#refuse(
-      "Too many requests are in progress; try again soon, or raise MAX_CONNECTIONS.",
+      `Too many requests are in progress; try again soon, or raise ${named("MAX_CONNECTIONS")}.`,
       { maxConnections: this.#openMax },
     );
   }

@@ -14,7 +14,6 @@ import { type RedisConfig, readConfig } from "./config/read.ts";
 import { parseArguments } from "./config/syntax.ts";
 import { termsOf } from "./config/terms.ts";
 import { type Translation, translate } from "./config/translate.ts";
-import { inOwnTerms, readVariables } from "./config/variables.ts";
 import {
   IN_BACKGROUND,
   notifySystemd,
@@ -32,8 +31,6 @@ const READY = "* Ready to accept connections";
 /** `self` is the command line that starts this command again, without its arguments. */
 export async function runRedisServer(args: readonly string[], self: readonly string[]) {
   const { env } = process;
-  const { own } = readVariables(env);
-  const reword = (text: string) => inOwnTerms(text, own);
   const parsed = parseArguments(args);
   const input = parsed.readsInput ? Buffer.from(await Bun.stdin.arrayBuffer()) : undefined;
   const config = readConfig(parsed, input);
@@ -46,10 +43,9 @@ export async function runRedisServer(args: readonly string[], self: readonly str
     if (daemonize && !env[IN_BACKGROUND] && systemdSocket(config) === undefined) {
       return await runInBackground([...self, ...args], input);
     }
-    await serve(config, translation, { write: logFile ?? writeLine, reword });
+    await serve(config, translation, logFile ?? writeLine);
   } catch (error) {
     if (error instanceof SettingError || error instanceof CommandError) {
-      error.message = reword(error.message);
       logFile?.(`kvnode: ${error.message}`);
     }
     throw error;
@@ -59,10 +55,10 @@ export async function runRedisServer(args: readonly string[], self: readonly str
 async function serve(
   config: RedisConfig,
   translation: Translation,
-  output: Parameters<typeof startLog>[1],
+  write: (line: string) => void,
 ): Promise<void> {
   const { settings, described, files } = translation;
-  const logger = startLog(translation, output);
+  const logger = startLog(translation, write);
   const usesDir = settings.dataDirectory === resolve(files.directory, DATA_FOLDER);
   const reason = usesDir && adviceForOtherData(files.directory, "redis-server");
   if (reason) logger.warn("storage.other_data", { reason });

@@ -8,6 +8,7 @@ import type { Logger } from "#base/logging/log.ts";
 import { TRUST_INTERMEDIATES } from "#base/net/tls-failure.ts";
 import { Owner } from "#base/scheduling/owner.ts";
 import { systemClock } from "#base/scheduling/system-clock.ts";
+import { named } from "#base/terms.ts";
 import { type CertificateFile, ExpiryWatch } from "./certificate-expiry.ts";
 import { type FileText, pollFiles } from "./poll-files.ts";
 
@@ -123,7 +124,7 @@ const RETRY_MS = 10_000;
 
 function materialOf(paths: TlsPaths, texts: readonly FileText[]): TlsMaterial {
   const wrong = (name: keyof TlsPaths, what: string, cause?: unknown) =>
-    new CertificateError(`${name} (${paths[name]}) ${what}.`, { cause });
+    new CertificateError(`${named(name)} (${paths[name]}) ${what}.`, { cause });
   const notYetValid = (what: string) => new CertificateDateError(wrong("TLS_CERT", what).message);
   function read<T>(name: keyof TlsPaths, parse: (text: string) => T, wanted: string) {
     const found = texts[Object.keys(paths).indexOf(name)];
@@ -152,13 +153,14 @@ function materialOf(paths: TlsPaths, texts: readonly FileText[]): TlsMaterial {
   if (place > 0) {
     throw wrong(
       "TLS_CERT",
-      "is in the wrong order: put the certificate of TLS_KEY first, then the CA certificates",
+      `is in the wrong order: put the certificate of ${named("TLS_KEY")} first, then the CA ` +
+        "certificates",
     );
   }
   if (place < 0) {
     throw wrong(
       "TLS_KEY",
-      "does not match the first certificate in TLS_CERT: use that certificate's key",
+      `does not match the first certificate in ${named("TLS_CERT")}: use that certificate's key`,
     );
   }
   const { validFromDate: from, validToDate: to } = cert.parsed[0];

@@ -10,6 +10,7 @@ import type { Clock } from "#base/clock.ts";
 import { type KvError, refusal } from "#base/errors.ts";
 import { hostnameOf, isSamePlace } from "#base/loopback.ts";
 import type { Resolver } from "#base/net/dial.ts";
+import { named } from "#base/terms.ts";
 import { derive, isSameProof, mac } from "./peer-proof.ts";
 
 const CHALLENGE_MS = 10_000;
@@ -67,10 +68,11 @@ export class PeerSessions {
     );
     if (!isFresh || secret === undefined) throw notProved();
     if (!(await this.#options.isOwnAddress(target))) {
+      const shown = target.slice(0, 300);
       throw refusal(
         "unauthenticated",
-        `The proof was made for ${target.slice(0, 300)}; if that is this node, set ADDRESS ` +
-          "to it.",
+        `The proof was made for ${shown}; if that is this node, set ${named("ADDRESS")} to it.`,
+        { target: shown },
       );
     }
     if (challengedMs <= (this.#sessions.get(connection)?.challengedMs ?? -1)) throw notProved();
@@ -109,8 +111,8 @@ export class PeerSessions {
 export function notProved(): KvError {
   return refusal(
     "unauthenticated",
-    "This endpoint is only for nodes that know the secret; set the same PEER_SECRET on all " +
-      "nodes.",
+    `This endpoint is only for nodes that know the secret; set the same ${named("PEER_SECRET")} ` +
+      "on all nodes.",
   );
 }
 

@@ -3,6 +3,8 @@
 import { randomUUID } from "node:crypto";
 import { isIP, type Socket } from "node:net";
 import { type ConnectionOptions, checkServerIdentity } from "node:tls";
+import { attempt } from "#base/attempt.ts";
+import { errorIn } from "#base/errors.ts";
 import type { Logger } from "#base/logging/log.ts";
 import { hostnameOf } from "#base/loopback.ts";
 import {
@@ -15,6 +17,7 @@ import {
 } from "#base/net/dial.ts";
 import { HttpConnection, headerIn, requestTo, signRequests } from "#base/net/http-connection.ts";
 import { TRUST_INTERMEDIATES, tlsFailureOf, whyUntrusted } from "#base/net/tls-failure.ts";
+import { named } from "#base/terms.ts";
 import { PEER_PATH } from "#core/contracts/interfaces/forward-port.ts";
 import type { TlsMaterial } from "./certificates.ts";
 import { derive, HANDSHAKE_HEADER, isSameProof, mac, PROOF_HEADER } from "./peer-proof.ts";
@@ -88,7 +91,7 @@ export class SecureDialler implements Dialer {
     const tls = this.tlsFor(address);
     if (tls === undefined && requiresTls) {
       throw new DialError(
-        `this node can't verify ${host}: set TLS_CA to the CA certificate of the nodes`,
+        `this node can't verify ${host}: set ${named("TLS_CA")} to the CA certificate of the nodes`,
       );
     }
     try {
@@ -96,11 +99,11 @@ export class SecureDialler implements Dialer {
     } catch (error) {
       const failure = tlsFailureOf(error);
       if (failure === undefined) throw error;
-      if (failure !== "plain") throw new DialError(whyUntrusted(failure, address, "TLS_CA"));
+      if (failure !== "plain") throw new DialError(whyUntrusted(failure, address, named("TLS_CA")));
       if (!requiresTls) return connect(undefined);
       throw new DialError(
-        `${host} uses plain HTTP: give it TLS_CERT and TLS_KEY, or set TLS_LINKS=optional ` +
-          "here until then",
+        `${host} uses plain HTTP: give it ${named("TLS_CERT")} and ${named("TLS_KEY")}, or set ` +
+          `${named("TLS_LINKS")}=optional here until then`,
       );
     }
   }
@@ -133,8 +136,8 @@ async function shakeHands(
   if (challenge === undefined) {
     if (secrets.includes("")) return connection.release();
     throw new DialError(
-      `${host} has no PEER_SECRET: set the same secret there, or add a trailing comma to ` +
-        "this node's secret until then",
+      `${host} has no ${named("PEER_SECRET")}: set the same secret there, or add a trailing ` +
+        "comma to this node's secret until then",
     );
   }
   const transcript = { challenge, nonce: randomUUID(), target, overTls: overTls(socket) };
@@ -145,13 +148,22 @@ async function shakeHands(
   const secret = secrets.find((each) => isSameProof(message, derive(each, "listener", transcript)));
   if (secret === undefined) {
     throw new DialError(
-      body.includes("ADDRESS")
-        ? `the node at ${host} does not recognize that address as its own: set its ADDRESS to it`
-        : `${host} and this node have no PEER_SECRET in common: use the same secret on all nodes`,
+      isOtherAddress(body)
+        ? `the node at ${host} does not recognize that address as its own: set its ` +
+            `${named("ADDRESS")} to it`
+        : `${host} and this node have no ${named("PEER_SECRET")} in common: use the same secret ` +
+            "on all nodes",
     );
   }
   const key = derive(secret, "requests", transcript);
   let number = 0;
   signRequests(socket, () => `${PROOF_HEADER}: ${++number} ${mac(key, String(number))}`);
   connection.release();
+}
+
+/** Whether the peer knows the secret, but not the address at which it was dialed. */
+function isOtherAddress(body: string): boolean {
+  const error = errorIn(attempt(() => JSON.parse(body)));
+  // A node of 0.8 sends no `target`, so only its sentence tells.
+  return error?.details.target !== undefined || body.includes("The proof was made for ");
 }

@@ -6,18 +6,11 @@ import { withHttps } from "#base/loopback.ts";
 import { systemClock } from "#base/scheduling/system-clock.ts";
 import { isSettingOfDetail, type ReadSettings } from "../config/read-settings.ts";
 
-interface Output {
-  write?(line: string): void;
-  /** Changes the `reason` of each event. */
-  reword?(reason: string): string;
-}
-
 /** Creates the log, and writes the warnings about the settings to it. */
-export function startLog(read: ReadSettings, output: Output = {}): CountingLogger {
+export function startLog(read: ReadSettings, write = writeLine): CountingLogger {
   const { settings, ignored, misleading } = read;
-  const { write = writeLine, reword } = output;
   const hasTls = settings.security.tls.TLS_CERT !== undefined;
-  const options = { ...settings, isDetail: isSettingOfDetail, reword };
+  const options = { ...settings, isDetail: isSettingOfDetail };
   const lines = createLogger(options, (line) => write(hasTls ? withHttps(line) : line));
   const logger = countingLogger(lines, systemClock);
   process.on("exit", logger.flush);

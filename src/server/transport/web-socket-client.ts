@@ -8,6 +8,7 @@ import type { Socket as TcpSocket } from "node:net";
 import { readDirectly } from "#base/net/direct-socket.ts";
 import { headerIn, requestTo, writeRequest } from "#base/net/http-connection.ts";
 import { systemClock } from "#base/scheduling/system-clock.ts";
+import { named } from "#base/terms.ts";
 import { PEER_PATH } from "#core/contracts/interfaces/forward-port.ts";
 import { LOADING } from "#core/contracts/protocol/protocol.ts";
 import { SendWindow } from "./send-window.ts";
@@ -155,7 +156,7 @@ export class WebSocketClient implements Socket {
       this.#end(LOADING);
     } else {
       const reason = head.startsWith("HTTP/1.1 401")
-        ? "it requires a peer secret; give all nodes the same PEER_SECRET"
+        ? `it requires a peer secret; give all nodes the same ${named("PEER_SECRET")}`
         : "the server at this address is not a kvnode node; check the address";
       // A proxy responds with 502 or 504 for a node that is merely down.
       if (!head.startsWith("HTTP/1.1 5")) this.#events.refused?.(reason);

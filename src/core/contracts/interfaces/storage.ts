@@ -7,6 +7,8 @@
  * replaces the live state with it, in the same transaction as the rest of that change. A staging
  * state that was never adopted is dropped when the storage is opened.
  */
+
+import { named } from "#base/terms.ts";
 import type { Entry } from "../../entries/formats/entry.ts";
 import { emptyRecord, type GroupRecord, type SnapshotFile } from "../protocol/group-record.ts";
 
@@ -48,8 +50,8 @@ export function storedLevelOf(stored: StoredGroup | undefined, levelMax: number)
   const level = stored === undefined ? 0 : (stored.record.featureLevel ?? 1);
   if (level <= levelMax) return level;
   throw new StorageError(
-    `The data in DATA_DIR has feature level ${level}, and this kvnode supports only ${levelMax}; ` +
-      "start the newer kvnode that wrote it.",
+    `The data in ${named("DATA_DIR")} has feature level ${level}, and this kvnode supports only ` +
+      `${levelMax}; start the newer kvnode that wrote it.`,
   );
 }
 

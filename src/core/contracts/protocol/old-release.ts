@@ -1,5 +1,7 @@
 /** What keeps a process away from releases before 0.8; see replication/node/release-check.ts. */
 
+import { named } from "#base/terms.ts";
+
 /** How long silent members may delay the node. A leader redials each member within this time. */
 export const CHECK_MS = 3_000;
 
@@ -21,7 +23,7 @@ export class OldReleaseError extends Error {
       `${member} (${address}) runs a release before 0.8, from which this kvnode cannot upgrade ` +
         "node by node. This node's data is unchanged, so start its previous release again; then " +
         "either upgrade every node to 0.8 first, or stop all nodes and start them with this " +
-        "release (without DATA_DIR, take a backup first and restore it). See " +
+        `release (without ${named("DATA_DIR")}, take a backup first and restore it). See ` +
         "docs/operate/upgrade.md#from-an-older-release.",
     );
   }

@@ -4,6 +4,7 @@
  * fences epochs below its vote. Every reply is sent only after the state it reports is stored.
  */
 
+import { named } from "#base/terms.ts";
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
 import type { GroupIdentity } from "../../contracts/protocol/group-record.ts";
 import type {
@@ -219,7 +220,8 @@ export class Acceptor {
       logger.error("leader.foreign", {
         leader: address,
         reason:
-          "this node holds data of another group; start it with an empty DATA_DIR to let it join",
+          `this node holds data of another group; start it with an empty ${named("DATA_DIR")} to ` +
+          "let it join",
       });
       state.afterwards(() => this.#sendState(link, epoch));
       return;

@@ -1,6 +1,7 @@
 /** The errors that explain why a node has not become leader. */
 
 import { type KvError, refusal } from "#base/errors.ts";
+import { named } from "#base/terms.ts";
 import { anyOf, list } from "#base/words.ts";
 import { howToMove } from "../members.ts";
 
@@ -136,7 +137,7 @@ export function ledWithoutThisNode(leader: string): KvError {
   return refusal(
     "recovering",
     `The other nodes follow ${leader}, and their group does not list this node's address; check ` +
-      "ADDRESS and MEMBERS.",
+      `${named("ADDRESS")} and ${named("MEMBERS")}.`,
   );
 }
 
@@ -155,8 +156,9 @@ export function groupExists(witness: string): KvError {
   return refusal(
     "recovering",
     `This node is empty and does not create a group, because ${witness} holds the data of an ` +
-      "existing one. If no leader contacts this node, list the current members in its MEMBERS " +
-      "or FOLLOWERS and restart it, or stop the old group's nodes to start over.",
+      "existing one. If no leader contacts this node, list the current members in its " +
+      `${named("MEMBERS")} or ${named("FOLLOWERS")} and restart it, or stop the old group's ` +
+      "nodes to start over.",
   );
 }
 
@@ -167,7 +169,7 @@ export function refillInterrupted(node: string, members: readonly string[] = [])
     "recovering",
     `No new group is created, because ${node} has joined ${group} and still waits for its data. ` +
       "Start the members that have the data, and check them with kvnode status; to start over " +
-      `without the data, restart ${node} with an empty DATA_DIR.`,
+      `without the data, restart ${node} with an empty ${named("DATA_DIR")}.`,
   );
 }
 

@@ -21,9 +21,9 @@ import { PeerLinks } from "../../links/peer-links.ts";
 import type { FollowedLeader } from "../follower/group-follower.ts";
 import { givesWay } from "../founding.ts";
 import { settingsThatDiffer } from "../members.ts";
-import { REMOVED } from "../membership/roster.ts";
+import { removalNotice } from "../membership/roster.ts";
 import { isPlausible } from "../plausible.ts";
-import { ROLLED_BACK, revealsRollback } from "../rollback/rollback-check.ts";
+import { revealsRollback, rollbackNotice } from "../rollback/rollback-check.ts";
 import { see } from "../votes.ts";
 import { assignedCampaign, automaticCampaign, campaignAmong, movedMembers } from "./campaign.ts";
 import type { Candidate } from "./candidate.ts";
@@ -133,7 +133,7 @@ export class Roles {
     }
     const { removed, own, place } = state.roster;
     if (removed && INJECTED_BUG !== "removed-gets-votes") {
-      throw refusal("not_member", REMOVED);
+      throw refusal("not_member", removalNotice());
     }
     if (own?.role === "read-only") {
       throw notVoter();
@@ -301,10 +301,10 @@ export class Roles {
       this.#yieldToKnownEpoch(message);
       return;
     }
-    state.options.logger.error("replica.rolled_back", { reason: ROLLED_BACK });
+    state.options.logger.error("replica.rolled_back", { reason: rollbackNotice() });
     this.#leaderRole.stepDown();
     if (this.candidate !== undefined) {
-      this.#candidateRole.fail(refusal("recovering", ROLLED_BACK));
+      this.#candidateRole.fail(refusal("recovering", rollbackNotice()));
     }
     const { leadership } = state.follower;
     state.markRolledBack();

@@ -3,7 +3,7 @@
  * paused replication because there is too little (leader/group-memory.ts).
  */
 
-import { roundBytes } from "#base/bytes.ts";
+import { memorySize, moreMemory, named } from "#base/terms.ts";
 import type { PauseMessage } from "../../contracts/protocol/messages.ts";
 import type { Link } from "../../links/network.ts";
 import { marginOf } from "../resources/memory.ts";
@@ -69,9 +69,9 @@ export class MemoryReports {
       return;
     }
     const reason =
-      `This node needs ${roundBytes(neededBytes)} for the leader's data and MAX_MEMORY is ` +
-      `${roundBytes(options.memory.limitBytes)}, so it keeps what it has and receives no more; ` +
-      "raise its MAX_MEMORY or delete keys.";
+      `This node needs ${memorySize(neededBytes)} for the leader's data and ` +
+      `${named("MAX_MEMORY")} is ${memorySize(options.memory.limitBytes)}, so it keeps what it ` +
+      `has and receives no more; ${moreMemory()} or delete keys.`;
     this.#pause = { by, reason };
     options.logger.warn("replication.paused", { reason });
   }

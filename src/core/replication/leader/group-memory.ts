@@ -7,8 +7,8 @@
  * its vote in the meantime, like a follower that is slow.
  */
 
-import { roundBytes } from "#base/bytes.ts";
 import { type KvError, refusal } from "#base/errors.ts";
+import { memorySize, named } from "#base/terms.ts";
 import type { EvictionPolicy, Evictor, MemoryPressure } from "../../contracts/api/memory.ts";
 import type { EvictionScope } from "../../entries/keys/databases.ts";
 import { dataLimitOf, limitFor, type Memory, marginOf, overdraftOf } from "../resources/memory.ts";
@@ -106,8 +106,8 @@ export class GroupMemory implements MemoryPressure {
     return refusal(
       "not_enough_replicas",
       `The write quorum needs ${this.#nameOf(first)}, which cannot catch up within its ` +
-        `MAX_MEMORY; raise that to at least ${roundBytes(this.#neededBytes(first))}, or start ` +
-        "the followers that are down.",
+        `${named("MAX_MEMORY")}; raise that to at least ${memorySize(this.#neededBytes(first))}, ` +
+        "or start the followers that are down.",
       { connected, required, missing: paused.map(({ index }) => this.#peer(index)?.address) },
     );
   }

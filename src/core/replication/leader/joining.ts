@@ -5,6 +5,7 @@
  * the same way, and catch up in order to become members later.
  */
 
+import { named } from "#base/terms.ts";
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
 import type { AssignedReplica } from "../../contracts/protocol/assignment.ts";
 import type { StateMessage } from "../../contracts/protocol/messages.ts";
@@ -175,7 +176,7 @@ export class Joining {
     }
     links.peers[index]?.reject(
       "it is another member of this group, or was removed from it; correct the address or its " +
-        "DNS entry, or start the node with an empty DATA_DIR",
+        `DNS entry, or start the node with an empty ${named("DATA_DIR")}`,
     );
     return false;
   }
@@ -191,9 +192,9 @@ export class Joining {
       const isLeftOver = givesWay({ identity, voteState, leader: "" }, leadership.identity);
       if (!isLeftOver) host.losses.onForeignData(links.slotOf(index));
       peer?.reject(
-        "it holds data of another group, which is left untouched; check which node is at " +
-          "this address, or let it join by starting it with another DATA_DIR (without one, " +
-          "just restart it)",
+        "it holds data of another group, which is left untouched; check which node is at this " +
+          `address, or let it join by starting it with another ${named("DATA_DIR")} (without ` +
+          "one, just restart it)",
       );
       return false;
     }
@@ -263,8 +264,8 @@ export class Joining {
 /** Two processes have the same incarnation: a data directory was copied, or has just been moved. */
 function sameIncarnation(other = "another node"): string {
   return (
-    `it has the same data directory as ${other} and counts only once; if one is a copy of ` +
-    "the other, stop the copy and start it with an empty DATA_DIR"
+    `it has the same data directory as ${other} and counts only once; if one is a copy of the ` +
+    `other, stop the copy and start it with an empty ${named("DATA_DIR")}`
   );
 }
 

@@ -7,6 +7,7 @@
 import type { Cancel } from "#base/clock.ts";
 import type { KvError } from "#base/errors.ts";
 import type { LongWork } from "#base/scheduling/long-work.ts";
+import { named } from "#base/terms.ts";
 import type { Engine } from "../../contracts/interfaces/engine.ts";
 import type {
   ChangeObserver,
@@ -171,7 +172,7 @@ export class LeaderProposer implements Proposer {
       return this.memory.pausedRefusal ?? tooFewForWrites({ leader, links });
     }
     if (leader.pendingBytes - leader.exemptBytes >= pendingBytes) {
-      return overloaded("Too many writes are waiting for followers", "PENDING_BYTES");
+      return overloaded("Too many writes are waiting for followers", named("PENDING_BYTES"));
     }
     return undefined;
   }

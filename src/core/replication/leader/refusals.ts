@@ -1,5 +1,6 @@
 /** The errors with which a leader rejects client requests. */
 import { type KvError, refusal } from "#base/errors.ts";
+import { named } from "#base/terms.ts";
 import { anyOf, list } from "#base/words.ts";
 import type { PeerLink } from "../../links/peer-link.ts";
 import type { PeerLinks } from "../../links/peer-links.ts";
@@ -46,7 +47,7 @@ export function tooFewCanConfirm(
 ): KvError {
   const { presentCount: connected, followers, assigned: replaced } = leader;
   if (connected >= required) {
-    return overloaded("Too much data is queued for the followers", "LINK_QUEUE_BYTES");
+    return overloaded("Too much data is queued for the followers", named("LINK_QUEUE_BYTES"));
   }
   const missing = links.peers.flatMap((peer, index) => {
     const { learner, connected: joined = false, synced } = followers[index] ?? {};

@@ -1,6 +1,7 @@
 /** Checks that the node at an address can join a group, without changing anything there. */
 
 import type { Clock } from "#base/clock.ts";
+import { named } from "#base/terms.ts";
 import { startWatchdog } from "#base/watchdog.ts";
 import type { HelloMessage, StateMessage } from "../../contracts/protocol/messages.ts";
 import { hasData } from "../../contracts/protocol/replica-state.ts";
@@ -13,7 +14,8 @@ import { cannotJoin } from "./refusals.ts";
 export const PRE_VOTE = { type: "preVote", group: 0, copy: 0, generation: 0 } as const;
 
 const TIMEOUT_MS = 2_500;
-const START_EMPTY = "restart it with an empty DATA_DIR and ROLE=follower";
+const startEmpty = () =>
+  `restart it with an empty ${named("DATA_DIR")} and ${named("ROLE")}=follower`;
 
 export interface ProbeParts {
   readonly network: Network;
@@ -33,7 +35,8 @@ export function probe(address: string, parts: ProbeParts): Promise<Probed> {
   const fail = (problem: string) => reject(cannotJoin(address, problem));
   const unreachable = (reason: string) =>
     fail(
-      `can't be reached from the leader (${reason}); start it, or check the URL and PEER_SECRET`,
+      `can't be reached from the leader (${reason}); start it, or check the URL and ` +
+        `${named("PEER_SECRET")}`,
     );
   const link = dialLink(address, parts, {
     advanced: () => timer.restart(),
@@ -70,11 +73,11 @@ export function obstacleOf(
   }
   if (hasData(state.voteState)) {
     const whose = isOurs ? "old data of this group" : "the data of another group";
-    return `holds ${whose}; check the URL, or ${START_EMPTY}`;
+    return `holds ${whose}; check the URL, or ${startEmpty()}`;
   }
   const follows = state.leader !== "" && state.leader !== hello.address;
   if ((follows && !isOurs) || state.promised > group.epoch) {
-    return `is a member of another group; check the URL, or ${START_EMPTY}`;
+    return `is a member of another group; check the URL, or ${startEmpty()}`;
   }
   if (follows) {
     // Data that is still on its way would bind the node to the slot that it was removed from.

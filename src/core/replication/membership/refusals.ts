@@ -1,5 +1,6 @@
 /** The errors of a membership change. Except for `unconfirmed`, they mean that nothing changed. */
 import { KvError, refusal } from "#base/errors.ts";
+import { named } from "#base/terms.ts";
 import { type GroupMember, MEMBERS_MAX } from "../../entries/group/membership.ts";
 
 export function nameOf({ name, address }: GroupMember): string {
@@ -81,7 +82,7 @@ export function hasOtherRole(member: GroupMember): KvError {
   return refusal(
     "unsafe",
     `${nameOf(member)} is already ${role}; to change that, remove it and add it again with an ` +
-      "empty DATA_DIR.",
+      `empty ${named("DATA_DIR")}.`,
   );
 }
 

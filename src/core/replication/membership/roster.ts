@@ -5,6 +5,7 @@
 
 import type { Logger } from "#base/logging/log.ts";
 import { isLoopback, isSamePlace } from "#base/loopback.ts";
+import { named } from "#base/terms.ts";
 import type { GroupRecord, KnownPositions } from "../../contracts/protocol/group-record.ts";
 import type { AnnounceMessage } from "../../contracts/protocol/messages.ts";
 import type { VoteState } from "../../contracts/protocol/replica-state.ts";
@@ -20,9 +21,12 @@ import type { Member } from "../../links/peer-link.ts";
 import { ownSlot } from "../members.ts";
 import { founders } from "./steps.ts";
 
-export const REMOVED =
-  "This node was removed from its group; stop it, or start it with an empty DATA_DIR and add it " +
-  "again with kvnode member add.";
+export function removalNotice(): string {
+  return (
+    "This node was removed from its group; stop it, or start it with an empty " +
+    `${named("DATA_DIR")} and add it again with kvnode member add.`
+  );
+}
 
 /** The part of a group's state that its roster reads. */
 export interface RosterHost {
@@ -154,7 +158,7 @@ export class Roster {
     this.#forgetSuperseded();
     if (!this.#logged && this.removed) {
       this.#logged = true;
-      this.#state.options.logger.warn("member.removed", { reason: REMOVED });
+      this.#state.options.logger.warn("member.removed", { reason: removalNotice() });
     }
   }
 
@@ -177,8 +181,8 @@ export class Roster {
     const isReordered = moves.some(({ to }) => isAmong(current)(to));
     if (addresses.length !== members.length || !isSamePlace(own, options.address) || isReordered) {
       return (
-        `MEMBERS is ignored, because the group's members are ${current.join(", ")}. Add a node ` +
-        "with kvnode member add; to move members, list all of them in this order."
+        `${named("MEMBERS")} is ignored, because the group's members are ${current.join(", ")}. ` +
+        "Add a node with kvnode member add; to move members, list all of them in this order."
       );
     }
     for (const { slot, ...move } of moves) this.#moves.set(slot, move);

@@ -6,6 +6,7 @@
 
 import { isSamePlace } from "#base/loopback.ts";
 import type { LongWork } from "#base/scheduling/long-work.ts";
+import { named } from "#base/terms.ts";
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
 import { outsideCluster } from "../../contracts/protocol/assignment.ts";
 import type { DiskStatus } from "../../contracts/protocol/disk.ts";
@@ -163,8 +164,8 @@ export class InboundLinks {
     const { hello: own, logger } = this.#options;
     if (hello.cluster !== own.cluster) {
       const reason =
-        `${own.node} belongs to cluster "${own.cluster}", not to "${hello.cluster}"; ` +
-        "check CLUSTER";
+        `${own.node} belongs to cluster "${own.cluster}", not to "${hello.cluster}"; check ` +
+        `${named("CLUSTER")}`;
       inbound.link.send({ type: "refuse", reason });
       return;
     }
@@ -188,8 +189,8 @@ export class InboundLinks {
     const { instance, address } = own;
     if (hello.instance !== instance && isSamePlace(hello.address, address)) {
       const reason =
-        `${hello.node} advertises ${address}, which is this node's address; set ADDRESS on ` +
-        `${hello.node}`;
+        `${hello.node} advertises ${address}, which is this node's address; set ` +
+        `${named("ADDRESS")} on ${hello.node}`;
       logger.warn("address.misleading", { reason });
     }
   }

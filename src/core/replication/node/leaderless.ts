@@ -5,6 +5,8 @@
  * Usually the leader is down. But if the follower has moved, even a live leader cannot find it,
  * because a group stores its members' addresses. Only the follower can detect that case.
  */
+
+import { named } from "#base/terms.ts";
 import type { Cause } from "../../contracts/api/status.ts";
 import type { GroupRecord } from "../../contracts/protocol/group-record.ts";
 import { configuredMembers, howToMove } from "../members.ts";
@@ -64,15 +66,15 @@ export function whyLeaderless({ address, leaderAddress, record }: LeaderlessStat
   const moved = configuredMembers(record, address);
   if (moved !== undefined) {
     const reason =
-      `Its group expects it at ${record.identity?.members[record.slot]}, but its ADDRESS is ` +
-      `${address}: start it at the old address, or ${howToMove(moved)}.`;
+      `Its group expects it at ${record.identity?.members[record.slot]}, but its ` +
+      `${named("ADDRESS")} is ${address}: start it at the old address, or ${howToMove(moved)}.`;
     return { reason };
   }
   if (record.identity === undefined) {
     const reason =
-      "No leader has contacted this node. Start the leader with MEMBERS or FOLLOWERS; if the " +
-      "group is already running, check that this node is one of its members, or add it with " +
-      "kvnode member add.";
+      `No leader has contacted this node. Start the leader with ${named("MEMBERS")} or ` +
+      `${named("FOLLOWERS")}; if the group is already running, check that this node is one of ` +
+      "its members, or add it with kvnode member add.";
     return { reason };
   }
   const leader =

@@ -4,6 +4,7 @@
  */
 
 import { isSamePlace } from "#base/loopback.ts";
+import { named } from "#base/terms.ts";
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
 import type { Node } from "./node.ts";
 
@@ -24,16 +25,21 @@ export function checkLoneData(node: Node): void {
   const { address } = node.settings;
   throw new LoneDataError(
     `This node (${address}) has the data of a single node, but ${conflict}, so it would lead a ` +
-      "second group. To join a group, start this node with an empty DATA_DIR and add it with " +
-      `kvnode member add. To carry its data over, start it with only ${address} in MEMBERS, and ` +
-      "then add empty nodes to it, or copy its keys with kvnode export and kvnode import.",
+      `second group. To join a group, start this node with an empty ${named("DATA_DIR")} and add ` +
+      `it with kvnode member add. To carry its data over, start it with only ${address} in ` +
+      `${named("MEMBERS")}, and then add empty nodes to it, or copy its keys with kvnode export ` +
+      "and kvnode import.",
   );
 }
 
 function conflictOf({ settings: { address, members, role }, group }: Node): string | undefined {
-  if (members === undefined) return role === "follower" ? "ROLE is follower" : undefined;
+  if (members === undefined) {
+    return role === "follower" ? `${named("ROLE")} is follower` : undefined;
+  }
   const [first = address, ...others] = members;
-  if (!isSamePlace(first, address)) return `MEMBERS names ${first} as the founder`;
+  if (!isSamePlace(first, address)) return `${named("MEMBERS")} names ${first} as the founder`;
   const origin = others.find((one) => isSamePlace(one, group.roster.own?.address ?? address));
-  return origin && `that data was written by ${origin}, which MEMBERS lists as another node`;
+  return (
+    origin && `that data was written by ${origin}, which ${named("MEMBERS")} lists as another node`
+  );
 }

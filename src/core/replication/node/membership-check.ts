@@ -11,6 +11,7 @@
 import { type Cancel, type Clock, poll } from "#base/clock.ts";
 import type { Logger } from "#base/logging/log.ts";
 import { isLoopback, isSamePlace, withHttps } from "#base/loopback.ts";
+import { named } from "#base/terms.ts";
 import type { StateMessage } from "../../contracts/protocol/messages.ts";
 import { memberAt } from "../../entries/group/membership.ts";
 import { dialLink } from "../../links/handshake.ts";
@@ -226,7 +227,7 @@ export class MembershipCheck {
     node.secondGroup =
       `This node is a member of the group of ${members.join(", ")}, but is in a second group, so ` +
       "it takes no writes; export any keys that you need, and restart it with that list in " +
-      "MEMBERS and an empty DATA_DIR.";
+      `${named("MEMBERS")} and an empty ${named("DATA_DIR")}.`;
     logger.error("group.duplicate", { reason: node.secondGroup });
   }
 
@@ -241,7 +242,10 @@ export class MembershipCheck {
     if (!node.group.empty) return undefined;
     if (!this.#isAddressTaken) return unloadedData?.();
     const [alias] = this.#aliases;
-    return `Another node is running at this node's ADDRESS, ${address}; set ADDRESS to ${alias}.`;
+    return (
+      `Another node is running at this node's ${named("ADDRESS")}, ${address}; set ` +
+      `${named("ADDRESS")} to ${alias}.`
+    );
   }
 
   #report(): void {
@@ -284,13 +288,16 @@ function whyUnlisted({ settings }: Node, aliases: ReadonlySet<string>): string |
   const { address, members, failoverMs } = settings;
   if (members === undefined || members.some((one) => isSamePlace(one, address))) return undefined;
   const alias = members.find((one) => aliases.has(one));
-  const missing = `MEMBERS does not list this node's ADDRESS, ${address}`;
+  const missing = `${named("MEMBERS")} does not list this node's ${named("ADDRESS")}, ${address}`;
   if (alias === undefined) {
-    return `${missing}: set ADDRESS to this node's entry, or add it to the end of MEMBERS.`;
+    return (
+      `${missing}: set ${named("ADDRESS")} to this node's entry, or add it to the end of ` +
+      `${named("MEMBERS")}.`
+    );
   }
   // A leader finds a node under any name, but the first one must recognize itself.
   if (alias !== members[0] || failoverMs === undefined) return undefined;
-  return `${missing}, so this node will not create the group: set ADDRESS to ${alias}.`;
+  return `${missing}, so this node will not create the group: set ${named("ADDRESS")} to ${alias}.`;
 }
 
 /** Tells the peer this node's address if it expects this node's data directory at another one. */
@@ -317,22 +324,24 @@ function whyNotMember(reply: StateMessage, parts: MembershipCheckParts): Explana
   const verdict = `This node (${address}) is not a member of the group of ${members.join(", ")}`;
   if (record.syncedEpoch > 0 && record.identity?.groupId !== identity.groupId) {
     const reason =
-      `${verdict}: it holds the data of another group. Correct its DATA_DIR, MEMBERS or ` +
-      "FOLLOWERS; only a node with an empty DATA_DIR can join.";
+      `${verdict}: it holds the data of another group. Correct its ${named("DATA_DIR")}, ` +
+      `${named("MEMBERS")} or ${named("FOLLOWERS")}; only a node with an empty ` +
+      `${named("DATA_DIR")} can join.`;
     return { reason };
   }
   const isReachable = !isLoopback(address) || isLoopback(leader);
   if (node.group.rolledBack && isReachable && !members.some((one) => isSamePlace(one, address))) {
     const reason =
       `${verdict}: it holds an outdated copy of a member's data. Start it at that member's ` +
-      "address, or start it with an empty DATA_DIR and add it with kvnode member add.";
+      `address, or start it with an empty ${named("DATA_DIR")} and add it with ` +
+      "kvnode member add.";
     return { reason };
   }
   const own = ownAddresses(node);
   if (members.some((member) => own.some((one) => isSamePlace(one, member)))) return undefined;
   if (!isReachable) {
-    const advice = "To join it, first set ADDRESS to the URL at which they can reach it.";
-    return { reason: `${verdict}. ${advice}` };
+    const advice = `set ${named("ADDRESS")} to the URL at which they can reach it`;
+    return { reason: `${verdict}. To join it, first ${advice}.` };
   }
   const command = `kvnode member add ${address} --node ${leader}`;
   const reason = `${verdict}. To join it, run: ${overTls ? withHttps(command) : command}`;

@@ -33,7 +33,7 @@ import { LinkRefusals } from "../../links/refusals.ts";
 import { inheriting } from "../bug-effects.ts";
 import { Group } from "../group/group.ts";
 import { type Probed, probe } from "../membership/probe.ts";
-import { REMOVED } from "../membership/roster.ts";
+import { removalNotice } from "../membership/roster.ts";
 import type { Environment, GroupOptions, LabSettings, NodeSettings } from "../options.ts";
 import { DISK_WINDOW_MS, DiskMonitor, slowDiskAdvice } from "../resources/disk-monitor.ts";
 import { Images } from "../resources/images.ts";
@@ -254,7 +254,7 @@ export class Node {
 
   /** Why this node's data may be stale, if it may be. */
   get warning(): string | undefined {
-    if (this.removed) return REMOVED;
+    if (this.removed) return removalNotice();
     return this.secondGroup ?? this.notMember?.reason ?? this.#leaderless.warning;
   }
 

@@ -5,7 +5,6 @@
  * after a delete, so a full node would stay full, and it would make the simulator nondeterministic.
  */
 
-import { roundBytes } from "#base/bytes.ts";
 import { type KvError, refusal } from "#base/errors.ts";
 import type { Logger } from "#base/logging/log.ts";
 import { workBytesOf } from "#base/memory/shares.ts";
@@ -234,13 +233,14 @@ export class Memory {
     this.#otherLimits.set(node, limitBytes);
     this.#logger.warn("memory.differs", {
       reason:
-        `MAX_MEMORY is ${roundBytes(limitBytes)} on ${node} but ${roundBytes(this.limitBytes)} ` +
-        "on this node, so one of them may not fit the data; use the same value on all nodes.",
+        `${named("MAX_MEMORY")} is ${memorySize(limitBytes)} on ${node} but ` +
+        `${memorySize(this.limitBytes)} on this node, so one of them may not fit the data; use ` +
+        "the same value on all nodes.",
     });
   }
 
   get #evictable(): string {
-    const where = this.#databases === undefined ? "" : " in EVICTION_DATABASES";
+    const where = this.#databases === undefined ? "" : ` in ${named("EVICTION_DATABASES")}`;
     return `keys${this.scope.needsTtl ? " with a TTL" : ""}${where}`;
   }
 
@@ -250,8 +250,8 @@ export class Memory {
         ? "writes that add data are refused"
         : `writes that add data evict ${this.#evictable}, and are refused if there are too few`;
     return (
-      `This node needs ${roundBytes(this.usedBytes)} for its data and MAX_MEMORY is ` +
-      `${roundBytes(this.limitBytes)}, so ${effect}; delete keys or raise MAX_MEMORY.`
+      `This node needs ${memorySize(this.usedBytes)} for its data and ${named("MAX_MEMORY")} is ` +
+      `${memorySize(this.limitBytes)}, so ${effect}; delete keys or ${moreMemory()}.`
     );
   }
 }

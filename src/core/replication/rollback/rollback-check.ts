@@ -3,6 +3,7 @@
  * itself, because only it knows its current state; the others have reports that may be outdated.
  */
 
+import { named } from "#base/terms.ts";
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
 import type {
   GroupRecord,
@@ -30,10 +31,13 @@ export interface RollbackHost extends RollbackView {
 }
 
 /** Why a node that was rolled back is not ready and serves no reads. */
-export const ROLLED_BACK =
-  "This node's data is older than what it had confirmed to its group, as after restoring a " +
-  "snapshot or a copy of DATA_DIR; it serves no reads and its vote does not count until a " +
-  "leader has rebuilt it, so leave it running and start the other nodes.";
+export function rollbackNotice(): string {
+  return (
+    "This node's data is older than what it had confirmed to its group, as after restoring a " +
+    `snapshot or a copy of ${named("DATA_DIR")}; it serves no reads and its vote does not count ` +
+    "until a leader has rebuilt it, so leave it running and start the other nodes."
+  );
+}
 
 /**
  * Stores the positions in a message from another node. Returns true if they show that this node

@@ -4,10 +4,10 @@ import type { NodeStatus } from "../../contracts/api/status.ts";
 import type { Readiness } from "../../contracts/interfaces/service.ts";
 import { generationOf } from "../../entries/formats/epoch.ts";
 import { type GroupMember, isVoter } from "../../entries/group/membership.ts";
-import { REMOVED } from "../../replication/membership/roster.ts";
+import { removalNotice } from "../../replication/membership/roster.ts";
 import { type Explanation, whyLeaderless } from "../../replication/node/leaderless.ts";
 import type { Node } from "../../replication/node/node.ts";
-import { ROLLED_BACK } from "../../replication/rollback/rollback-check.ts";
+import { rollbackNotice } from "../../replication/rollback/rollback-check.ts";
 import { notReady } from "../refusals.ts";
 
 /** See KvService.status. */
@@ -83,8 +83,8 @@ export function readinessOf(node: Node): Readiness {
     return notReady(journal.failure.message, "storage_failed");
   }
   if (node.secondGroup !== undefined) return notReady(node.secondGroup);
-  if (group.roster.removed) return notReady(REMOVED);
-  if (group.rolledBack) return explained(node.notMember ?? { reason: ROLLED_BACK });
+  if (group.roster.removed) return notReady(removalNotice());
+  if (group.rolledBack) return explained(node.notMember ?? { reason: rollbackNotice() });
   const { tooSlow } = node;
   if (tooSlow !== undefined) return notReady(tooSlow, "overloaded");
   if (group.leader !== undefined) {

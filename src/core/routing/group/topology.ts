@@ -1,11 +1,12 @@
 /** A group as a cluster with one partition. */
 import { KvError, refusal } from "#base/errors.ts";
 import { isSamePlace } from "#base/loopback.ts";
+import { named } from "#base/terms.ts";
 import type { Group } from "../../replication/group/group.ts";
 import type { GroupLeader } from "../../replication/leader/group-leader.ts";
-import { REMOVED } from "../../replication/membership/roster.ts";
+import { removalNotice } from "../../replication/membership/roster.ts";
 import type { Node } from "../../replication/node/node.ts";
-import { ROLLED_BACK } from "../../replication/rollback/rollback-check.ts";
+import { rollbackNotice } from "../../replication/rollback/rollback-check.ts";
 import { stopping } from "../refusals.ts";
 import type { PartitionRoute, Topology } from "../topology.ts";
 import { readinessOf } from "./status.ts";
@@ -39,7 +40,7 @@ export class GroupTopology implements Topology {
   checkMember(): void {
     if (!this.#node.removed) return;
     const members = this.#group.roster.newest?.members.map(({ address }) => address) ?? [];
-    throw refusal("recovering", REMOVED, { members });
+    throw refusal("recovering", removalNotice(), { members });
   }
 
   /** Uses only a connected leader. One that is merely remembered may be frozen. */
@@ -70,7 +71,7 @@ export class GroupTopology implements Topology {
       throw new KvError({ code: "storage_failed", message });
     }
     const group = this.#group;
-    if (group.rolledBack) throw new KvError({ code: "recovering", message: ROLLED_BACK });
+    if (group.rolledBack) throw new KvError({ code: "recovering", message: rollbackNotice() });
     if (group.leader === undefined && group.replica.keys === 0 && group.empty) {
       throw new KvError({ code: "recovering", message: notMember?.reason ?? NO_DATA });
     }
@@ -103,7 +104,7 @@ export class GroupTopology implements Topology {
       return refusal(
         "not_leader",
         `The leader advertises ${settings.address}, which is this follower's address; set ` +
-          "ADDRESS on the leader.",
+          `${named("ADDRESS")} on the leader.`,
       );
     }
     const advice =

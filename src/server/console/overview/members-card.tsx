@@ -103,7 +103,7 @@ function adding(address: string, readOnly: boolean): AdminAction {
 
 function removing({ name, address, role }: OverviewNode): AdminAction {
   const first = role === "leader" ? "It first hands over to another voter. " : "";
-  const text = `${first}It stops serving keys, and can join again only with an empty DATA_DIR.`;
+  const text = `${first}It stops serving keys, and can join again only without its data.`;
   return {
     question: { title: `Remove ${nodeInSentence(name)}?`, text, yes: `Remove ${name}` },
     call: { method: "DELETE", path: `/members/${encodeURIComponent(address)}` },

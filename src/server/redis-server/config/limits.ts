@@ -2,9 +2,10 @@
 
 import { formatBytes, roundBytes } from "#base/bytes.ts";
 import { REDIS_POLICIES } from "#base/eviction.ts";
+import { VALUE_BYTES_MAX } from "#base/value-bytes.ts";
 import { dataLimitOf, limitFor } from "#core/replication/resources/memory.ts";
 import { type AvailableMemory, DEFAULT_PERCENT, defaultOf } from "../../config/max-memory.ts";
-import { type Parsed, SCRIPT_MS_MAX, VALUE_BYTES_MAX } from "../../config/table.ts";
+import { type Parsed, SCRIPT_MS_MAX } from "../../config/table.ts";
 import type { Values } from "./read.ts";
 
 const MIB = 1024 ** 2;

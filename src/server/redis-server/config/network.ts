@@ -83,7 +83,9 @@ interface Exposure {
 export function accessOf(node: GroupNodeSettings, { users, protects, isMember, ports }: Exposure) {
   const { tokensFile, tls } = node.security;
   if (users !== undefined && tokensFile !== undefined) {
-    throw new SettingError("TOKENS_FILE is set beside requirepass or users: keep only one kind.");
+    throw new SettingError(
+      `${named("TOKENS_FILE")} is set beside requirepass or users: keep only one kind.`,
+    );
   }
   const admitsAll = users?.some(({ name, hashes }) => name === "default" && !hashes) ?? !tokensFile;
   const isProtected = protects && admitsAll;
@@ -111,8 +113,8 @@ function peerSecretsOf(
   if (isMember && (hasPassword || (isProtected && spansHosts))) {
     throw new SettingError(
       `A member ${hasPassword ? "with a password" : "in protected mode"} must be able to tell ` +
-        "other nodes from clients: set the same PEER_SECRET, without a trailing comma, on all of " +
-        "them.",
+        `other nodes from clients: set the same ${named("PEER_SECRET")}, without a trailing ` +
+        "comma, on all of them.",
     );
   }
   // Nobody knows this secret, so it closes the endpoints for peers.

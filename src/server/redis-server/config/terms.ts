@@ -47,6 +47,7 @@ export function termsOf(values: Values, env: Environment, available = availableM
 function directiveFor(setting: SettingName, values: Values, own: Variables): string | undefined {
   // Without its quotes, this directive would read as an abbreviation.
   if (setting === "DATA_DIR") return setting in own ? undefined : "`dir`";
+  if (setting === "DISABLED_COMMANDS") return setting in own ? undefined : "rename-command";
   const directive = DIRECTIVE_OF[setting];
   if (directive?.startsWith("tls-") && !values["tls-port"]) return undefined;
   if (directive === undefined || !(setting in own)) return directive;

@@ -12,9 +12,10 @@ import { limitsOf, SCRIPT_MS } from "./limits.ts";
 import { accessOf, bindOf, DEFAULT_PORT, networkOf, placesOf } from "./network.ts";
 import { parametersOf } from "./parameters.ts";
 import type { RedisConfig } from "./read.ts";
+import { DIRECTIVE_OF } from "./terms.ts";
 import { usersOf } from "./users.ts";
 import { parseSaveRules } from "./values.ts";
-import { DIRECTIVE_OF, isProtectedByDefault, readVariables, type Variables } from "./variables.ts";
+import { isProtectedByDefault, PREFIX, readVariables, type Variables } from "./variables.ts";
 
 const DEFAULT_SAVE_RULES = parseSaveRules(["3600 1 300 100 60 10000"]);
 const LOG_LEVELS = {
@@ -31,7 +32,7 @@ export interface Translation extends ReadSettings {
   readonly isMember: boolean;
 }
 
-/** Throws SettingError. Its messages, and those in `ignored`, still need `inOwnTerms`. */
+/** Throws SettingError. */
 export function translate(config: RedisConfig, env: Environment, terminal = false): Translation {
   const { values } = config;
   const { own, misspelled } = readVariables(env);
@@ -46,10 +47,11 @@ export function translate(config: RedisConfig, env: Environment, terminal = fals
     ...othersOf(values, own, { files, isMember }),
   };
   for (const name of Object.keys(preset).filter((each) => each in own) as SettingName[]) {
-    const directive = DIRECTIVE_OF[name] ?? "tls-ca-cert-file";
+    const directive = DIRECTIVE_OF[name];
     notes.push(`KVNODE_${name} has no effect, because ${directive} is set: remove one of them.`);
   }
-  const read = readSettings({ env: { ...defaultsOf(env, opensHttp), ...own }, preset, terminal });
+  const variables = { ...defaultsOf(env, opensHttp), ...own };
+  const read = readSettings({ env: variables, prefix: PREFIX, preset, terminal });
   const { settings: node } = read;
   if (node.role === "worker" || node.role === "controller") {
     throw new SettingError(`This command can't run a ${node.role}: use kvnode serve for that.`);

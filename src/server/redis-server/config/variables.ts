@@ -13,26 +13,6 @@ export const PREFIX = "KVNODE_";
 const OF_CLIENTS =
   /^KVNODE_(URL|TOKEN|TOKEN_FILE|CA|CERT|CERT_KEY|DB|KEY|EVENT|VERSION|LOCK_TOKEN)$/;
 
-export const DIRECTIVE_OF: Readonly<Partial<Record<SettingName, string>>> = {
-  HOST: "bind",
-  REDIS_PORT: "port",
-  REDIS_SOCKET: "unixsocket",
-  REDIS_SOCKET_MODE: "unixsocketperm",
-  DATA_DIR: "dir",
-  TLS_CERT: "tls-cert-file",
-  TLS_KEY: "tls-key-file",
-  TLS_CLIENT_CA: "tls-ca-cert-file",
-  MAX_MEMORY: "maxmemory",
-  EVICTION: "maxmemory-policy",
-  MAX_VALUE_BYTES: "proto-max-bulk-len",
-  MAX_CONNECTIONS: "maxclients",
-  SLOWLOG_THRESHOLD: "slowlog-log-slower-than",
-  SCRIPT_TIMEOUT: "busy-reply-threshold",
-  NOTIFY_KEYSPACE_EVENTS: "notify-keyspace-events",
-  DISABLED_COMMANDS: "rename-command",
-  LOG_LEVEL: "loglevel",
-};
-
 export type Variables = Partial<Record<SettingName, string>>;
 
 /** Returns the settings without their prefix, and a warning for each misspelled one. */
@@ -52,7 +32,7 @@ export function readVariables(env: Environment): { own: Variables; misspelled: r
       others.delete(variable);
     }
   }
-  return { own, misspelled: misspelledVariables(Object.fromEntries(others)) };
+  return { own, misspelled: misspelledVariables(Object.fromEntries(others), PREFIX) };
 }
 
 /** The default of `protected-mode`, which an image turns off. */
@@ -60,14 +40,4 @@ export function isProtectedByDefault(env: Environment): boolean {
   const word = cleanValue(env.KVNODE_PROTECTED_MODE ?? "").toLowerCase();
   if (/^(yes|no|)$/.test(word)) return word !== "no";
   throw new SettingError("KVNODE_PROTECTED_MODE is not allowed: expected yes or no.");
-}
-
-/** Renames the settings in a node's advice to what the user of this command has to write. */
-export function inOwnTerms(text: string, own: Variables): string {
-  return text.replace(/(raise )?(?<![\w/.-])([A-Z_]{4,})(?![\w/])/g, (whole, verb = "", word) => {
-    if (!Object.hasOwn(SETTINGS, word)) return whole;
-    // A size that follows MAX_MEMORY is that of the process, so it is not `maxmemory`.
-    const keepsName = word in own || (word === "MAX_MEMORY" && verb === "");
-    return verb + ((!keepsName && DIRECTIVE_OF[word as SettingName]) || PREFIX + word);
-  });
 }

@@ -16,8 +16,7 @@ const ADVICE: Readonly<Record<string, string>> = {
 
 /** Throws any error that is a bug. */
 export function explain(error: unknown, { directory }: FileSettings): string {
-  if (error instanceof SaveError) return error.message;
-  if (error instanceof StorageError) return error.message.replaceAll("DATA_DIR", "`dir`");
+  if (error instanceof SaveError || error instanceof StorageError) return error.message;
   const { code, syscall, dest, path = directory } = error as NodeJS.ErrnoException & Renaming;
   if (code === undefined || syscall === undefined) throw error;
   const user = process.getuid?.();

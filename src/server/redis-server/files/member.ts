@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { attempt } from "#base/attempt.ts";
 import { DATA_FOLDER } from "#base/data-names.ts";
 import { UsageError } from "#base/exit-code.ts";
+import { named } from "#base/terms.ts";
 import { shellWord } from "#base/words.ts";
 import type { GroupChange } from "#core/contracts/interfaces/storage.ts";
 import { MARKS, removeMarks } from "#core/storage/data-directory.ts";
@@ -33,7 +34,8 @@ export async function prepareMember(
     : `If the group lacks its data, run \`${command}\``;
   const reason = `A member of a group neither loads nor updates ${found.path}. ${advice}.`;
   logger.warn("redis.files_unused", { reason });
-  const alone = `without KVNODE_${members ? "MEMBERS" : role === "leader" ? "FOLLOWERS" : "ROLE"}`;
+  const setting = named(members ? "MEMBERS" : role === "leader" ? "FOLLOWERS" : "ROLE");
+  const alone = `without ${setting}`;
   if (dataDirectory === undefined) return {};
   return {
     unloadedData() {

@@ -3,12 +3,14 @@
  * it, so neither side could continue. Every command that has not run is read and refused, also the
  * later ones, so that none runs outside its MULTI or its database.
  */
+
+import { moreMemory } from "#base/terms.ts";
 import type { Output } from "../resp/outbox.ts";
 import { type Parser, ProtocolError } from "../resp/parser.ts";
 
-const REFUSAL =
+const refusal = () =>
   "-ERR The pipeline does not fit into memory, so this command was not applied; send fewer " +
-  "commands before you read the replies, or raise MAX_MEMORY.\r\n";
+  `commands before you read the replies, or ${moreMemory()}.\r\n`;
 const REFUSALS_AT_ONCE = 512;
 
 export class Overflow {
@@ -27,7 +29,7 @@ export class Overflow {
     if (this.#owed === 0 || outbox.blocked) return false;
     const count = Math.min(this.#owed, REFUSALS_AT_ONCE);
     this.#owed -= count;
-    outbox.add(REFUSAL.repeat(count));
+    outbox.add(refusal().repeat(count));
     outbox.flush();
     return true;
   }

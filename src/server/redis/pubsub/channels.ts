@@ -9,6 +9,7 @@ import type { Logger } from "#base/logging/log.ts";
 import type { Budget } from "#base/memory/budget.ts";
 import type { Budgets } from "#base/memory/budgets.ts";
 import type { ProcessClock } from "#base/scheduling/process-clock.ts";
+import { named } from "#base/terms.ts";
 import { toByteString } from "#base/utf8.ts";
 import { checkJoined, type Isolation, type Peers } from "#core/contracts/interfaces/peers.ts";
 import { checkScope } from "../../security/scope.ts";
@@ -161,7 +162,7 @@ export class Channels {
     if (this.#budget.usedBytes + held.bytes + 2 * bytes > this.#budget.bytesMax) {
       fail(
         "This connection or node has too many subscriptions; use another node, or raise " +
-          "PENDING_BYTES.",
+          `${named("PENDING_BYTES")}.`,
       );
     }
     const weight = kind === "pattern" ? weightOf(name) : 0;

@@ -6,6 +6,7 @@ import { type KvError, refusal } from "#base/errors.ts";
 import type { Logger } from "#base/logging/log.ts";
 import { memorySharesOf, type ShareSettings } from "#base/memory/shares.ts";
 import type { ProcessClock } from "#base/scheduling/process-clock.ts";
+import { named } from "#base/terms.ts";
 import type { Peers } from "#core/contracts/interfaces/peers.ts";
 import { TOUCHED_BYTES_MAX } from "#core/contracts/requests/transaction.ts";
 import { Lua } from "../lua/lua.ts";
@@ -89,8 +90,8 @@ export class Scripts {
     const earned = allowanceMs < 1 ? "" : ` plus ${Math.round(allowanceMs)}ms for the data it used`;
     const [limit, setting] =
       budget === "time"
-        ? [`took more than ${formatDuration(scriptTimeoutMs)}${earned}`, "SCRIPT_TIMEOUT"]
-        : [`needed more than ${formatBytes(scriptMemoryBytes)}`, "SCRIPT_MEMORY"];
+        ? [`took more than ${formatDuration(scriptTimeoutMs)}${earned}`, named("SCRIPT_TIMEOUT")]
+        : [`needed more than ${formatBytes(scriptMemoryBytes)}`, named("SCRIPT_MEMORY")];
     return refusal(
       "too_large",
       `The script ${limit} and was stopped, so nothing was changed; do less in one script, or ` +

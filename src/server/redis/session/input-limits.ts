@@ -1,5 +1,6 @@
 /** The limits on the size of a command or MULTI, which is held in memory and applied whole. */
 
+import { named } from "#base/terms.ts";
 import { BATCH_BYTES_MAX } from "#core/contracts/requests/transaction.ts";
 import { ReplyError } from "../resp/reply.ts";
 import { type Client, notAdmitted } from "./client.ts";
@@ -32,7 +33,7 @@ export function refuseSize(client: Client, bytes: number, args: number): ReplyEr
     input.expectedBytes === 0 && usedBytes > READ_AHEAD_FACTORS.refuses * budgetBytes;
   if (!input.isRefused && !isFlooded) return undefined;
   return new ReplyError(
-    "TRYAGAIN Too much data is being received; try again, or raise PENDING_BYTES.",
+    `TRYAGAIN Too much data is being received; try again, or raise ${named("PENDING_BYTES")}.`,
   );
 }
 

@@ -7,6 +7,7 @@
 import { refusal } from "#base/errors.ts";
 import type { Budget, Holder } from "#base/memory/budget.ts";
 import type { Account } from "#base/scheduling/scheduler.ts";
+import { moreMemory } from "#base/terms.ts";
 import { TOUCHED_BYTES_MAX } from "#core/contracts/requests/transaction.ts";
 import type { RedisParts } from "./parts.ts";
 
@@ -76,7 +77,7 @@ export class ReplyRoom implements Holder {
       throw refusal(
         "overloaded",
         "Large replies that other clients have not read leave no memory for this one; try again, " +
-          "request less at once, or raise MAX_MEMORY.",
+          `request less at once, or ${moreMemory()}.`,
       );
     }
     this.#isReserved = true;

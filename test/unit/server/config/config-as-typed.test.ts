@@ -174,7 +174,7 @@ describe("a variable that is not a setting", () => {
     ["REDIS_PASSWORD", "hunter2", "REDIS_PASSWORD does not protect this node: set TOKENS_FILE"],
     ["REDIS_ARGS", "--requirepass hunter2", "REDIS_ARGS does not protect this node"],
     ["VALKEY_EXTRA_FLAGS", "--save 60 1", "has no effect: kvnode redis-server takes"],
-    ["PORT", "6379", "use --redis-port 6379"],
+    ["PORT", "6379", "set REDIS_PORT to 6379"],
   ])("%s=%s, meant for Redis, gets one warning", (variable, text, advice) => {
     expect(ignored({ [variable]: text })).toEqual([expect.stringContaining(advice)]);
     expect(ignored({ [variable]: text }).join()).not.toContain("hunter2");

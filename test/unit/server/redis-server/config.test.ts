@@ -2,14 +2,15 @@
 import { describe, expect, test } from "bun:test";
 import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { useTerms } from "#base/terms.ts";
 import { dataLimitOf } from "#core/replication/resources/memory.ts";
 import { type Environment, SettingError } from "#server/config/setting.ts";
 import { ALIASES, HARMLESS, HONORED, UNSAFE } from "#server/redis-server/config/directives.ts";
 import { limitsOf } from "#server/redis-server/config/limits.ts";
 import { readConfig } from "#server/redis-server/config/read.ts";
 import { parseArguments, splitWords } from "#server/redis-server/config/syntax.ts";
+import { termsOf } from "#server/redis-server/config/terms.ts";
 import { translate } from "#server/redis-server/config/translate.ts";
-import { inOwnTerms } from "#server/redis-server/config/variables.ts";
 import { loginsOf } from "#server/security/users.ts";
 import { temporaryDirectories } from "../../../support/runner/temporary-directory.ts";
 
@@ -21,14 +22,16 @@ type Args = string | readonly string[];
 
 function run(args: Args, env: Environment = {}, input = "") {
   const parsed = parseArguments(typeof args === "string" ? (args.match(/\S+/g) ?? []) : args);
-  return translate(readConfig(parsed, Buffer.from(input), dir), env);
+  const config = readConfig(parsed, Buffer.from(input), dir);
+  using _terms = useTerms(termsOf(config.values, env));
+  return translate(config, env);
 }
 
 function refusal(args: Args, env: Environment = {}, input = ""): string {
   try {
     run(args, env, input);
   } catch (error) {
-    if (error instanceof SettingError) return inOwnTerms(error.message, {});
+    if (error instanceof SettingError) return error.message;
     throw error;
   }
   return "accepted";
@@ -222,7 +225,7 @@ describe("the environment", () => {
     expect(run("", env).settings).toMatchObject({ security: { isOpen: true }, redisPort: 1 });
     const { settings, ignored } = run("--protected-mode yes --port 2", env);
     expect(settings).toMatchObject({ redisPort: 2, isProtected: true });
-    expect(ignored.map((note) => inOwnTerms(note, {}))).toEqual([
+    expect(ignored).toEqual([
       "KVNODE_REDIS_PORT has no effect, because port is set: remove one of them.",
       "KVNODE_MEMBER is not a setting: did you mean KVNODE_MEMBERS?",
     ]);
@@ -237,6 +240,10 @@ describe("the environment", () => {
     ["--protected-mode no", GROUP, "accepted"],
     ["--requirepass a", { KVNODE_TOKENS_FILE: "a" }, "KVNODE_TOKENS_FILE is set beside"],
     ["", { KVNODE_DATA_DIR: "a" }, "use dir"],
+    ["", { KVNODE_CLUSTER: "app:HOST:PORT" }, 'KVNODE_CLUSTER="app:HOST:PORT" is not allowed'],
+    ["--maxclients 9", { KVNODE_MAX_CONNECTIONS: "x" }, 'KVNODE_MAX_CONNECTIONS="x" is not'],
+    ["--port 7", { KVNODE_PORT: "7" }, "port and KVNODE_PORT are the same"],
+    ["", { KVNODE_TLS_CERT: "a" }, "KVNODE_TLS_KEY is missing"],
     ["", { KVNODE_CONTROLLER: "a:1" }, "can't run a worker"],
     ["", { KVNODE_PORT: "x" }, 'KVNODE_PORT="x" is not allowed'],
     ["", { KVNODE_PROTECTED_MODE: "off" }, "yes or no"],

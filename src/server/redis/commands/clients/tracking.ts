@@ -1,5 +1,6 @@
 /** The commands of client-side caching; see ../../tracking/DESIGN.md. */
 
+import { named } from "#base/terms.ts";
 import { checkJoined } from "#core/contracts/interfaces/peers.ts";
 import { syntaxError } from "../../resp/errors.ts";
 import { type Args, copyOf } from "../../resp/parser.ts";
@@ -57,7 +58,10 @@ async function tracking([, , state = "", ...options]: Args, client: Client) {
     checkMode(mode, prefixes, client.tracker);
     checkPrefixes(prefixes, client.tracker?.prefixes ?? []);
     if (prefixes.length > 0 && !tracking.table.hasRoomForPrefixes) {
-      fail("This node tracks too many prefixes; use another node, or raise PENDING_BYTES.");
+      fail(
+        "This node tracks too many prefixes; use another node, or raise " +
+          `${named("PENDING_BYTES")}.`,
+      );
     }
     await tracking.ready();
     const tracker = client.tracker ?? new Tracker(client, mode);

@@ -105,7 +105,7 @@ function set(args: Args, client: Client): Reply | Promise<Reply> {
       fail(`CONFIG SET failed (possibly related to argument '${args[at]}') - duplicate parameter`);
     }
     if (name !== NOTIFY && !isCurrent(name, value, settings.get(name))) {
-      fail(`CONFIG SET changes only ${NOTIFY}; use flags for other settings.`);
+      fail(`CONFIG SET changes only ${NOTIFY}; set other parameters when the node starts.`);
     }
     wanted.set(name, value);
   }

@@ -1,5 +1,6 @@
 /** The commands with which clients in Sentinel mode find a node; see ../../sentinel/DESIGN.md. */
 import { createHash } from "node:crypto";
+import { named } from "#base/terms.ts";
 import type { Args } from "../../resp/parser.ts";
 import { array, bulk, fail, integer, map, nil, type Reply, ReplyError } from "../../resp/reply.ts";
 import { type Endpoint, textOf } from "../../sentinel/endpoint.ts";
@@ -80,7 +81,10 @@ function byName(reply: (client: Client) => Reply | Promise<Reply>) {
   return atNode(3, ([, , asked], client) => {
     const { name } = client.server.discovery;
     if (asked === name) return reply(client);
-    fail(`No such master with that name; use '${name}', or change SENTINEL_NAME on the nodes.`);
+    fail(
+      `No such master with that name; use '${name}', or change ${named("SENTINEL_NAME")} on the ` +
+        "nodes.",
+    );
   });
 }
 
@@ -98,13 +102,14 @@ function namesNobody({ server }: Client): never {
 
 async function masterFor(client: Client): Promise<Endpoint | undefined> {
   if (client.server.port === 0) {
-    fail("Sentinel mode needs REDIS_PORT; set it, or connect without Sentinel.");
+    fail(`Sentinel mode needs ${named("REDIS_PORT")}; set it, or connect without Sentinel.`);
   }
   const master = await client.server.discovery.master(client.ip);
   if (master === undefined || reaches(client, master)) return master;
   fail(
-    `The master's only known address is ${master.host}, which a client at ${client.ip} ` +
-      "can't use; set REDIS_ADDRESS on each node to the host:port at which clients reach it.",
+    `The master's only known address is ${master.host}, which a client at ${client.ip} can't ` +
+      `use; set ${named("REDIS_ADDRESS")} on each node to the host:port at which clients reach ` +
+      "it.",
   );
 }
 

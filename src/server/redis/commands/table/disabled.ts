@@ -4,6 +4,7 @@
  */
 
 import { UsageError } from "#base/exit-code.ts";
+import { named } from "#base/terms.ts";
 import type { Args } from "../../resp/parser.ts";
 import { adviceFor } from "./refusals.ts";
 import { COMMANDS, PARENTS } from "./table.ts";
@@ -13,8 +14,8 @@ export function disabling(names: readonly string[]): ((args: Args) => boolean) |
   for (const name of names) {
     if (Object.hasOwn(COMMANDS, name) || PARENTS.has(name) || adviceFor(name)) continue;
     throw new UsageError(
-      `DISABLED_COMMANDS names ${JSON.stringify(name.slice(0, 40))}, which is not a command: ` +
-        "correct or remove it, and separate commands with commas.",
+      `${named("DISABLED_COMMANDS")} names ${JSON.stringify(name.slice(0, 40))}, which is not a ` +
+        "command: correct or remove it, and separate commands with commas.",
     );
   }
   if (names.length === 0) return undefined;

@@ -19,9 +19,9 @@ const ADVICE: Readonly<Record<string, string>> = {
   "client|pause client|unpause": "Change the leader with `kvnode promote`, which needs no pause.",
   "cluster asking": "Connect to any node with a client that is not in cluster mode.",
   shutdown: "Stop a node by sending SIGTERM to its process.",
-  "config|rewrite": "Keep settings in flags or the environment; see `kvnode serve --help`.",
+  "config|rewrite": "Change the configuration that the node is started with, and restart it.",
   "acl|setuser acl|deluser acl|getuser acl|users acl|list acl|genpass acl|dryrun acl|load acl|save":
-    "Tokens take the place of users; manage them with `kvnode token`.",
+    "Manage tokens with `kvnode token`, or users in the configuration of `kvnode redis-server`.",
   "acl|cat": "List the commands of a category with COMMAND LIST FILTERBY ACLCAT.",
   "acl|log": "Look for failed logins in the node's log.",
   "module|load module|loadex module|unload": "There are no modules; use scripts or functions.",

@@ -98,7 +98,7 @@ describe("a group", () => {
     expect(small.service.status().keys).toBeWithin(100, 110);
     expect(small.service.readiness()).toMatchObject({
       ready: false,
-      reason: expect.stringMatching(/^This node needs \d+MiB .* raise its MAX_MEMORY or delete/),
+      reason: expect.stringMatching(/^This node needs \d+MiB .* raise MAX_MEMORY or delete/),
     });
     expect(logged("follower.paused")).toHaveLength(1);
 
