@@ -173,7 +173,7 @@ describe.if(has("redis-server"))("with a small file", () => {
       ["dump.rdb", "", "cut off"],
       ["dump.rdb", rdb.subarray(1), "does not start like an RDB file"],
       ["dump.gz", gzipSync(rdb).subarray(0, -4), "truncated"],
-      ["dump", "REDIS0099", "upgrade kvnode"],
+      ["dump", "REDIS0079c", "upgrade kvnode"],
       ["log", commands("SET a 1", "JSON.SET b . 1"), "JSON.SET"],
       ["dump", rdb, "--db would merge", "--db", "3"],
       ["dump", rdb, "--key-column does not apply", "--key-column", "id"],

@@ -56,6 +56,7 @@ const OF_NODES_AND_WORKERS = [
   "redis.files_unused",
   "redis.files_loaded",
   "redis.files_truncated",
+  "redis.keys_dropped",
   "redis.files_preserved",
   "redis.files_saved",
   "redis.files_unsaved",

@@ -48,7 +48,7 @@ export class Expiry {
   tick(): void {
     const { leader, clock } = this.#parts;
     const { replica } = leader;
-    if (!replica.hasExpiringKeys || leader.refusal !== undefined) return;
+    if (!replica.hasExpiringKeys || replica.isLoading || leader.refusal !== undefined) return;
     const clockMs = leader.clockMs();
     // An old clock only makes records live longer, so they let an idle group stay idle.
     const hasTtls = replica.expiringKeys > 0 || replica.hasExpiringFields;

@@ -45,6 +45,8 @@ export class PacedWrites {
 
   #step(step: Step): boolean {
     const leader = this.#leader;
+    // A later tick wakes the work again.
+    if (leader.replica.isLoading) return false;
     let owed = this.#quota.owed(this.#work.stored?.() ?? leader.replica.stored);
     if (leader.commitWatermark >= this.#newest) this.#uncommitted = 0;
     // Clients do not wait for earlier commits, so neither does what is owed for their writes.

@@ -278,6 +278,11 @@ export class Replica {
     this.#data.store.loadOrder = order;
   }
 
+  /** Whether indexes are deferred. Background work must then leave the entries alone. */
+  get isLoading(): boolean {
+    return this.#data.store.loadOrder !== undefined;
+  }
+
   /**
    * Builds the deferred indexes, in steps of about a millisecond. An entry that is applied between
    * the steps may count as newer although it is not. `withBlocks` yields `blocks` first.

@@ -27,6 +27,7 @@ export class TombstoneDropper {
 
   /** Drops the next tombstones and returns their keys. No entry up to `watermark` can follow. */
   drop(replica: Replica, watermark: number, step: Step): readonly string[] {
+    if (replica.isLoading) this.#allowance = undefined;
     if (this.#allowance === undefined) return [];
     const { stableWatermark, raisesHorizon } = this.#allowance;
     assertRule(stableWatermark <= watermark, "no tombstone above the watermark is dropped");

@@ -13,7 +13,7 @@ export const DEFAULT_PERCENT = 70;
 /** Below this limit, the defaults of the buffers shrink in proportion. */
 const PLENTIFUL_BYTES = 1024 * MIB;
 /** A node holds several copies of a value while it receives and replicates it. */
-const VALUE_SHARE = 1 / 32;
+export const VALUE_SHARE = 1 / 32;
 
 /** `available` is called only if MAX_MEMORY is not set. */
 export function resolveMemory(parsed: Parsed, available: () => AvailableMemory = availableMemory) {

@@ -1,4 +1,7 @@
 /** Divides the members of a collection into parts. */
+import { type CollectionType, hasIds } from "#base/collection-types.ts";
+import { GROUP_MARK } from "#core/entries/collections/group-records.ts";
+import type { CollectionMember } from "#core/entries/collections/member-entry.ts";
 
 /** A part is written atomically, so it must be small enough not to block the node. */
 export const PART_MAX = { members: 2_000, bytes: 256 * 1024 };
@@ -37,4 +40,9 @@ export function* inParts<Member, End>(
 
 export function memberBytes({ name, value }: { name: string; value: string }): number {
   return name.length + value.length;
+}
+
+/** The size to which the limit for values applies. The records of a stream's groups have none. */
+export function valueBytesOf(type: CollectionType, { name, value }: CollectionMember): number {
+  return hasIds(type) && name.startsWith(GROUP_MARK) ? 0 : Math.max(name.length, value.length);
 }

@@ -2,12 +2,21 @@
  * What Redis's files hold, as a stream that needs memory only for one record. Keys, values, members
  * and sources are byte strings, and times are Unix milliseconds.
  */
+import { KEY_BYTES_MAX } from "#base/binary-keys.ts";
+import { formatBytes } from "#base/bytes.ts";
 import type { CollectionType } from "#base/collection-types.ts";
 import type { CollectionMember } from "#core/entries/collections/member-entry.ts";
 import type { LoadedHistory } from "#core/entries/collections/stream-history.ts";
 
 /** Redis and Valkey store the fields that have a TTL differently, and refuse each other's. */
 export type Dialect = "redis" | "valkey";
+
+/** The server that wrote a file. A file of kvnode names the server whose data it had loaded. */
+export interface Origin {
+  readonly dialect: Dialect;
+  /** The version of the RDB format in whose layout that server expects streams. */
+  readonly loadedVersion: number | undefined;
+}
 
 interface KeyRecord {
   readonly db: number;
@@ -42,16 +51,56 @@ export interface LibraryRecord {
   readonly source: string;
 }
 
-/** What kvnode can't hold, such as a module's value. It has no key if it belongs to none. */
-export interface UnsupportedRecord {
-  readonly kind: "unsupported";
-  readonly db: number;
-  readonly key: string | undefined;
+/** Why kvnode can't hold something. */
+export interface Refusal {
   /** Names the module, or the limit. */
   readonly reason: string;
+  /** Set if the limit is that for values: the key has a value of at least this size. */
+  readonly valueBytes?: number;
+}
+
+export function valueTooLarge(valueBytes: number, bytesMax: number): Refusal {
+  return { reason: `a value is larger than ${formatBytes(bytesMax)}`, valueBytes };
+}
+
+export const KEY_TOO_LARGE: Refusal = {
+  reason: `the key is larger than ${formatBytes(KEY_BYTES_MAX)}`,
+};
+
+/** What kvnode can't hold, such as a module's value. It has no key if it belongs to none. */
+export interface UnsupportedRecord extends Refusal, Omit<KeyRecord, "key"> {
+  readonly kind: "unsupported";
+  readonly key: string | undefined;
 }
 
 export type RedisRecord = StringRecord | MembersRecord | LibraryRecord | UnsupportedRecord;
 
-/** The file is damaged, or of an unknown version. The message continues after the file's name. */
-export class RedisFileError extends Error {}
+/** Records, and between them undefined, so that a server can pause while no record is due. */
+export type RecordSteps<Result = void> = Generator<RedisRecord | undefined, Result>;
+
+export function* withoutPauses<Result>(steps: RecordSteps<Result>): Generator<RedisRecord, Result> {
+  for (;;) {
+    const { done, value } = steps.next();
+    if (done) return value;
+    if (value !== undefined) yield value;
+  }
+}
+
+export function hasExpired(
+  { expiresAtMs }: { readonly expiresAtMs?: number | undefined },
+  nowMs = Date.now(),
+): boolean {
+  return expiresAtMs !== undefined && expiresAtMs <= nowMs;
+}
+
+/** The file can't be read. The message continues after the file's name, and has no period. */
+export class RedisFileError extends Error {
+  readonly problem: string;
+  readonly advice: string;
+
+  constructor(problem: string, advice: string) {
+    super(`${problem}; ${advice}`);
+    this.problem = problem;
+    this.advice = advice;
+  }
+}

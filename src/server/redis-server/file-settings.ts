@@ -16,6 +16,8 @@ export interface FileSettings {
   readonly appendFilename: string;
   /** `aof-load-truncated`: whether a torn last command is dropped instead of refused. */
   readonly loadsTruncated: boolean;
+  /** Whether the operator has limited the memory. Otherwise Redis would evict no key. */
+  readonly hasMaxMemory?: boolean;
 }
 
 /** Whether Redis would store anything by itself. */

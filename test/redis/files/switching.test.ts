@@ -196,15 +196,6 @@ test("a cache that is a little above its limit loads whole, and evicts only then
   expect(await node.ask("DBSIZE")).toBeLessThan(1_500);
 });
 
-test("data that does not fit stops the start, even if keys may be evicted", async () => {
-  const directory = withStrings(5_000, "x".repeat(4_000));
-  const flags = ["--maxmemory", "4mb", "--maxmemory-policy", "allkeys-lru"];
-  expect(await refusalOf(directory, flags)).toContain("raise `maxmemory`");
-  const env = { KVNODE_MAX_VALUE_BYTES: "2048" };
-  expect(await refusalOf(directory, [], env)).toContain("raise KVNODE_MAX_VALUE_BYTES");
-  expect(foldersIn(directory, "kvnode-originals")).toEqual([]);
-});
-
 test.if(canMount())("a read-only directory is refused in one sentence", async () => {
   const disk = mountReadOnly() as SmallDisk;
   try {

@@ -14,10 +14,12 @@ import { COLLECTION_TYPES, hasIds, hasPositions } from "#base/collection-types.t
 import type { Load } from "../../contracts/requests/operations.ts";
 import { type ConsumerGroupRecord, parseRecord } from "../../entries/collections/group-records.ts";
 import { isRecord } from "../../entries/collections/member-json.ts";
+import type { Metadata } from "../../entries/collections/metadata.ts";
+import { PackedMembers } from "../../entries/collections/packed-members.ts";
 import { idOfName, MIN_ID, nameOfId, splitId } from "../../entries/collections/stream-entry.ts";
 import type { LoadedHistory } from "../../entries/collections/stream-history.ts";
 import { absent, described } from "../results.ts";
-import { Collection } from "../types/collection.ts";
+import { Collection, packedOrderOf } from "../types/collection.ts";
 import { ConsumerGroup } from "../types/consumer-group.ts";
 import { List } from "../types/lists.ts";
 import { Stream } from "../types/streams.ts";
@@ -94,6 +96,22 @@ export const LOAD_HANDLERS: Handlers<Load> = {
     },
   },
 };
+
+/**
+ * Packs a whole collection as `load` would, but without a view, which halves the time. Its names
+ * must be distinct. Undefined if it needs the operation.
+ */
+export function packedMetadataOf({ type, members }: Load): Omit<Metadata, "id"> | undefined {
+  if (hasIds(type) || hasPositions(type) || members.length === 0) return undefined;
+  const order = packedOrderOf(type);
+  const packed = new PackedMembers("", 0, 0, order);
+  for (const { name, value, ttlMs } of members) {
+    if (ttlMs !== undefined) return undefined;
+    const fits = order === "insertion" ? packed.add("last", name, value) : packed.set(name, value);
+    if (!fits) return undefined;
+  }
+  return { size: packed.size, bytes: packed.bytes, extra: packed.text, isPacked: true };
+}
 
 function addMembers({ key, type, members }: Load, view: View): void {
   if (hasPositions(type)) {

@@ -391,7 +391,7 @@ export class Collection {
   }
 }
 
-function packedOrderOf(type: CollectionType): PackedOrder {
+export function packedOrderOf(type: CollectionType): PackedOrder {
   return hasScores(type) ? "score" : hasPositions(type) ? "name" : "insertion";
 }
 

@@ -188,9 +188,9 @@ export class Memory {
   }
 
   /** Adds the overdraft to the room, until the result is disposed of. */
-  borrowOverdraft(): Disposable {
-    this.add(-overdraftOf(this.limitBytes));
-    return { [Symbol.dispose]: () => this.add(overdraftOf(this.limitBytes)) };
+  borrowOverdraft(bytes = overdraftOf(this.limitBytes)): Disposable {
+    this.add(-bytes);
+    return { [Symbol.dispose]: () => this.add(bytes) };
   }
 
   /** Counts a refusal and returns its error. `node` names this node, or else the `follower`. */

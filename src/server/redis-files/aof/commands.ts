@@ -120,7 +120,7 @@ export class CommandReader {
     const bytes = Buffer.allocUnsafe(Math.max(0, Math.min(length, end - position)));
     for (let done = 0; done < bytes.length; ) {
       const read = readSync(fd, bytes, done, bytes.length - done, position + done);
-      if (read === 0) throw new RedisFileError("shrank while it was read; stop Redis first");
+      if (read === 0) throw new RedisFileError("shrank while it was read", "stop Redis first");
       done += read;
     }
     return bytes.toString("latin1");
@@ -133,7 +133,8 @@ export class CommandReader {
 
   #damaged(problem = "there is no valid command"): RedisFileError {
     return new RedisFileError(
-      `is damaged at offset ${this.offset}, where ${problem}; ${REPAIR_ADVICE}`,
+      `is damaged at offset ${this.offset}, where ${problem}`,
+      REPAIR_ADVICE,
     );
   }
 }

@@ -6,7 +6,7 @@ import { ReplyError } from "../../redis/resp/reply.ts";
 import { errorCodeOf } from "../../redis/session/counts.ts";
 import { RedisFileError } from "../records.ts";
 
-const ADVICE = "let Redis rewrite it with BGREWRITEAOF, or use an RDB file";
+export const REWRITE_ADVICE = "let Redis rewrite it with BGREWRITEAOF, or use an RDB file";
 
 /** `file` counts the files in the order in which they are loaded. */
 export interface Place {
@@ -19,21 +19,25 @@ export class CommandFailure extends RedisFileError {
 
   constructor([name = ""]: Args, { file, offset }: Place, problem: string) {
     const shown = /^[\w.-]{1,40}$/.test(name) ? `the command ${name.toUpperCase()}` : "a command";
-    super(`has ${shown} at offset ${offset}, which ${problem}; ${ADVICE}`);
+    super(`has ${shown} at offset ${offset}, which ${problem}`, REWRITE_ADVICE);
     this.file = file;
   }
 }
 
-/** Other errors are returned as they are. */
+/** Becomes a CommandFailure once the command is known. The message continues after "which". */
+export class CommandProblem extends Error {}
+
+/** Other errors are returned as they are. The advice in a KvError is meant for a client. */
 export function asFailure(error: unknown, args: Args, place: Place): unknown {
   let problem: string;
-  if (error instanceof ReplyError) {
+  if (error instanceof CommandProblem) problem = error.message;
+  else if (error instanceof ReplyError) {
     const code = errorCodeOf(errorReply(error));
     problem = `kvnode refuses (${code}), perhaps because it lacks one of its options`;
   } else if (error instanceof KvError) {
-    problem = `exceeds a limit of kvnode (${error.message.replace(/(, so |;|\.$).*/s, "")})`;
+    problem = `exceeds kvnode's limits for one command (${error.code})`;
   } else if (error instanceof RedisFileError && !(error instanceof CommandFailure)) {
-    problem = `has a payload that ${error.message.replace(/(;|\.$).*/s, "")}`;
+    problem = `has a payload that ${error.problem}`;
   } else return error;
   return new CommandFailure(args, place, problem);
 }

@@ -32,23 +32,23 @@ export function findAppendOnly(path: string): AppendOnlyFiles {
 /** Makes the message of a RedisFileError continue after the name of the directory or manifest. */
 export function inFile(path: string, error: unknown): unknown {
   if (!(error instanceof RedisFileError)) return error;
-  return new RedisFileError(`has a file, ${basename(path)}, that ${error.message}`);
+  return new RedisFileError(`has a file, ${basename(path)}, that ${error.problem}`, error.advice);
 }
 
 function manifestIn(directory: string): string {
   // Redis writes a new manifest under a temporary name first.
   const names = readdirSync(directory).filter((name) => /^(?!temp-).*\.manifest$/s.test(name));
   if (names.length === 1) return names[0] as string;
-  throw new RedisFileError(
-    names.length === 0
-      ? "has no manifest; name Redis's appendonlydir, or a single RDB or append-only file"
-      : `has ${names.length} manifests; name the one to read`,
-  );
+  if (names.length > 1) {
+    throw new RedisFileError(`has ${names.length} manifests`, "name the one to read");
+  }
+  const advice = "name Redis's appendonlydir, or a single RDB or append-only file";
+  throw new RedisFileError("has no manifest", advice);
 }
 
 function listedIn(path: string): AppendOnlyFiles {
   if (statSync(path).size > MANIFEST_BYTES_MAX) {
-    throw new RedisFileError("is too large for a manifest; restore it from a backup");
+    throw new RedisFileError("is too large for a manifest", "restore it from a backup");
   }
   const entries = parseManifest(readFileSync(path));
   const paths = ["base", "incremental"].flatMap((wanted) =>
@@ -57,6 +57,7 @@ function listedIn(path: string): AppendOnlyFiles {
   const missing = paths.find((each) => !existsSync(each));
   if (missing === undefined) return { paths, manifest: { path, entries } };
   throw new RedisFileError(
-    `lists ${basename(missing)}, which is missing; copy the whole directory while Redis is stopped`,
+    `lists ${basename(missing)}, which is missing`,
+    "copy the whole directory while Redis is stopped",
   );
 }

@@ -2,16 +2,29 @@
  * The keys of a replay, within bounded memory. Each is either in the scratch replica, or in the
  * spill, as its records and the commands that have been deferred since; see DESIGN.md.
  */
+import { KvError } from "#base/errors.ts";
+import { runAtOnce } from "#base/scheduling/time-slice.ts";
 import { ALL_DATABASES } from "#core/entries/keys/databases.ts";
-import { findCommand } from "../../redis/commands/table/table.ts";
+import { keyArguments } from "../../redis/commands/table/command.ts";
+import { commandOf, findCommand } from "../../redis/commands/table/table.ts";
 import { toKey } from "../../redis/commands/toolkit/arguments.ts";
 import { keysOf, keysUsedBy } from "../../redis/commands/toolkit/plans.ts";
 import type { Args } from "../../redis/resp/parser.ts";
 import { OK, type Reply, ReplyError } from "../../redis/resp/reply.ts";
 import type { Session } from "../../redis/session/client.ts";
 import { Counts, errorCodeOf } from "../../redis/session/counts.ts";
-import type { UnsupportedRecord } from "../records.ts";
-import { asFailure, CommandFailure, type Place } from "./failure.ts";
+import { type Refusal, type UnsupportedRecord, valueTooLarge } from "../records.ts";
+import { asFailure, CommandFailure, CommandProblem, type Place } from "./failure.ts";
+import {
+  ignoresValue,
+  PLACEHOLDER_BYTES_MAX,
+  placeholderFor,
+  refusalIn,
+  SETS_STRINGS,
+  shortKey,
+  withoutPlaceholders,
+  withShortKeys,
+} from "./placeholders.ts";
 import { type Call, Scratch, type ValueRecord } from "./scratch.ts";
 import { Spill } from "./spill.ts";
 
@@ -23,7 +36,7 @@ export interface KeyspaceOptions {
   /** Where a temporary file may be made, if the keys that commands use exceed `memoryBytes`. */
   readonly temporaryDirectory: string;
   readonly memoryBytes: number;
-  /** The limit for the values that commands write. */
+  /** The limit for the values that commands write. It must leave room for a placeholder. */
   readonly stringBytesMax: number;
   /** The time of consumers, and the start of relative TTLs. */
   readonly nowMs: number;
@@ -39,7 +52,11 @@ export class Keyspace {
   readonly #sessions: readonly Session[];
   #scratch: Scratch;
   #spill: Spill<ValueRecord | Command> | undefined;
-  readonly #unsupported = new Map<string, UnsupportedRecord>();
+  #hasPlaceholders = false;
+  /** Whether further parts of a collection follow, which must not be spilled without them. */
+  #isWithinKey = false;
+  /** A command on several keys that waits for some of them to be fetched. */
+  #waiting: Command | undefined;
   /** The large keys that were fetched, with the memory that each has added to `#bytesMax`. */
   readonly #fetched = new Map<string, number>();
   #bytesMax: number;
@@ -48,62 +65,73 @@ export class Keyspace {
     this.#options = options;
     this.#scratch = new Scratch(options.nowMs);
     this.#bytesMax = options.memoryBytes;
-    // Commands on keys use no other part of a node.
-    const server = { maxValueBytes: options.stringBytesMax, counts: new Counts() };
-    const session = { protocol: 2, token: undefined, server: server as Session["server"] } as const;
+    const server = { maxValueBytes: options.stringBytesMax, counts: new Counts(), service: {} };
+    const session = { protocol: 2, token: undefined, server } as const;
     this.#sessions = ALL_DATABASES.map((database) => ({ ...session, database }));
   }
 
   /** The key must have been deleted, or have only the earlier parts. */
   add(record: ValueRecord | UnsupportedRecord): void {
-    const key = storedKeyOf(record);
+    const key = shortKey(record.key ?? "");
+    runAtOnce(this.#take(toKey(key, { database: record.db })));
+    this.#isWithinKey = record.kind === "members" && !record.isLast;
     if (record.kind === "unsupported") {
-      this.#unsupported.set(key, record);
-      return;
-    }
-    this.#take(key);
-    this.#scratch.load(record);
-    if (record.kind === "string" || record.isLast) this.#keepBound();
+      this.#hasPlaceholders = true;
+      this.#scratch.load({ ...record, kind: "string", key, value: placeholderFor(record) });
+    } else this.#scratch.load({ ...record, key });
   }
 
   /** Only a script gets the true reply, which may be an error. Otherwise that is thrown. */
   run(command: Command, isInScript = false): Reply {
     const call = this.#callOf(command);
     const keys = keysIn(call);
-    if (this.#unsupported.size > 0) this.#dropUnsupported(keys, command);
-    const [key = ""] = keys;
-    if (keys.length === 1 && !isInScript && this.#mayBeSpilled(key)) {
-      this.#spill?.add(key, command, true);
-      return OK;
+    if (isInScript) {
+      runAtOnce(this.#fetch(keys));
+      // A script may act on any other reply.
+      if (!/^(DEL|UNLINK|SET)$/.test(call.command.typed)) this.#refusePlaceholders(keys);
+      return this.#scratch.run(call, this.#fetchFound);
     }
-    this.#fetch(keys);
-    const reply = this.#scratch.run(call, this.#fetch);
-    this.#keepBound();
-    return isInScript ? reply : checked(reply);
+    // Without STORE, it writes nothing. If it were deferred, it could not fetch what it finds.
+    if (keys.length === 1 && call.command.typed.startsWith("SORT")) return OK;
+    if (!keys.some(this.#mayBeSpilled)) this.#execute(call, keys);
+    else if (keys.length === 1) this.#spill?.add(keys[0] as string, command, true);
+    else this.#waiting = command;
+    return OK;
+  }
+
+  /** Whether `catchUp` must run before the next record or command. */
+  get isBehind(): boolean {
+    return this.#waiting !== undefined || this.#isFull;
+  }
+
+  /** Moves keys to and from the spill, which may take seconds, in short steps. */
+  *catchUp(): Generator<undefined> {
+    const command = this.#waiting;
+    this.#waiting = undefined;
+    if (command !== undefined) {
+      yield* this.#fetch(keysIn(this.#callOf(command)));
+      this.#runDeferred(command);
+    }
+    if (this.#isFull) yield* this.#spillAll();
   }
 
   flush(db: number): void {
     this.#scratch.flush(db);
     this.#spill?.flush(db);
-    for (const [key, record] of this.#unsupported) {
-      if (record.db === db) this.#unsupported.delete(key);
-    }
   }
 
-  /** Runs the commands that are still deferred, for one key in each step. */
+  /** Runs the commands that are still deferred. */
   *finish(): Generator<undefined> {
     for (const key of this.#spill?.deferredKeys() ?? []) {
-      this.#take(key);
-      this.#keepBound();
-      yield;
+      yield* this.#take(key);
+      yield* this.catchUp();
     }
   }
 
   /** Only after `finish`. */
   *records(): Generator<ValueRecord | UnsupportedRecord> {
-    yield* this.#unsupported.values();
-    yield* this.#scratch.records();
-    yield* (this.#spill?.items() ?? []) as Iterable<ValueRecord>;
+    yield* withoutPlaceholders(this.#scratch.records());
+    yield* withoutPlaceholders((this.#spill?.items() ?? []) as Iterable<ValueRecord>);
   }
 
   close(): void {
@@ -118,51 +146,93 @@ export class Keyspace {
     if (command.kind !== "plan" && command.kind !== "view") {
       throw new CommandFailure(args, place, "kvnode can't replay");
     }
-    return { command, args, session: this.#sessions[db] as Session };
+    return { command, args: withShortKeys(command, args), session: this.#sessions[db] as Session };
   }
 
-  /** Any other command would depend on the value that is missing. */
-  #dropUnsupported(keys: readonly string[], command: Command): void {
-    for (const key of keys) {
-      const reason = this.#unsupported.get(key)?.reason;
-      if (reason !== undefined && !/^(del|unlink|set)$/i.test(command.args[0] ?? "")) {
-        throw new CommandFailure(command.args, command, `uses what kvnode can't hold (${reason})`);
+  /** None of the keys may be in the spill. */
+  #execute(call: Call, keys: readonly string[]): void {
+    if (this.#hasPlaceholders) {
+      const needed = keys.filter((key, at) => this.#refusalOf(key) && !ignoresValue(call, at));
+      if (keys.length > 1) this.#refusePlaceholders(needed);
+      if (needed.length > 0) {
+        // It may have removed the last member. Later members would not have the key's TTL.
+        if (call.command.removes) this.#runInstead(call, ["PERSIST", firstKeyOf(call)]);
+        return;
       }
-      this.#unsupported.delete(key);
+    }
+    try {
+      checked(this.#scratch.run(call, this.#fetchFound));
+    } catch (error) {
+      const isLargeValue = error instanceof KvError && "maxValueBytes" in error.details;
+      if (!isLargeValue || (keys.length > 1 && !SETS_STRINGS.test(call.command.typed))) throw error;
+      this.#writePlaceholders(call);
     }
   }
 
-  #mayBeSpilled(key: string): boolean {
-    return this.#spill?.mayHave(key) === true && !this.#scratch.has(key);
+  #writePlaceholders(call: Call): void {
+    const { stringBytesMax } = this.#options;
+    const placeholder = placeholderFor(valueTooLarge(stringBytesMax + 1, stringBytesMax));
+    const args = SETS_STRINGS.test(call.command.typed)
+      ? call.args.map((arg) => (arg.length > stringBytesMax ? placeholder : arg))
+      : ["SET", firstKeyOf(call), placeholder, "KEEPTTL"];
+    this.#hasPlaceholders = true;
+    this.#runInstead(call, args);
   }
 
+  #runInstead({ session }: Call, args: Args): void {
+    checked(this.#scratch.run({ command: commandOf(args) as Call["command"], args, session }));
+  }
+
+  #refusalOf(key: string): Refusal | undefined {
+    return refusalIn(this.#scratch.shortString(key, PLACEHOLDER_BYTES_MAX));
+  }
+
+  #refusePlaceholders(keys: Iterable<string>): void {
+    for (const key of this.#hasPlaceholders ? keys : []) {
+      const reason = this.#refusalOf(key)?.reason;
+      if (reason !== undefined) throw new CommandProblem(`uses what kvnode can't hold (${reason})`);
+    }
+  }
+
+  readonly #mayBeSpilled = (key: string): boolean =>
+    this.#spill?.mayHave(key) === true && !this.#scratch.has(key);
+
   /** Moves the key from the spill into the scratch replica. Returns whether it was there. */
-  #take(key: string): boolean {
+  *#take(key: string): Generator<undefined, boolean> {
     let isFound = false;
     for (const item of (this.#mayBeSpilled(key) && this.#spill?.take(key)) || []) {
       isFound = true;
       if ("kind" in item) this.#scratch.load(item);
       else this.#runDeferred(item);
+      yield;
     }
     return isFound;
   }
 
   #runDeferred(command: Command): void {
     try {
-      checked(this.#scratch.run(this.#callOf(command)));
+      const call = this.#callOf(command);
+      this.#execute(call, keysIn(call));
     } catch (error) {
       throw asFailure(error, command.args, command);
     }
   }
 
   /** Takes the keys that a command needs now. Returns whether any was in the spill. */
-  readonly #fetch = (keys: Iterable<string>): boolean => {
+  *#fetch(keys: Iterable<string>): Generator<undefined, boolean> {
     let isFound = false;
     for (const key of this.#spill === undefined ? [] : keys) {
       const bytesBefore = this.#scratch.bytes;
-      if (this.#take(key)) isFound = true;
+      if (yield* this.#take(key)) isFound = true;
       this.#makeRoom(key, this.#scratch.bytes - bytesBefore);
     }
+    return isFound;
+  }
+
+  /** Like `#fetch`, for the keys that a command has found while it ran. */
+  readonly #fetchFound = (keys: ReadonlySet<string>): boolean => {
+    const isFound = runAtOnce(this.#fetch(keys));
+    this.#refusePlaceholders(keys);
     return isFound;
   };
 
@@ -175,19 +245,25 @@ export class Keyspace {
     this.#fetched.set(key, room);
   }
 
-  #keepBound(): void {
+  get #isFull(): boolean {
+    return !this.#isWithinKey && this.#scratch.bytes > this.#bytesMax;
+  }
+
+  *#spillAll(): Generator<undefined> {
     const { bytes } = this.#scratch;
-    if (bytes <= this.#bytesMax) return;
     this.#spill ??= new Spill(this.#options.temporaryDirectory);
-    for (const record of this.#scratch.records()) this.#spill.add(storedKeyOf(record), record);
+    for (const record of this.#scratch.records()) {
+      this.#spill.add(toKey(record.key, { database: record.db }), record);
+      yield;
+    }
     this.#scratch = new Scratch(this.#options.nowMs);
     // Otherwise the runtime lets several old replicas pile up.
     if (bytes > COLLECTED_ABOVE_BYTES) Bun.gc(true);
   }
 }
 
-function storedKeyOf({ db, key }: ValueRecord | UnsupportedRecord): string {
-  return toKey(key, { database: db });
+function firstKeyOf({ command, args }: Call): string {
+  return keyArguments(command, args)[0] ?? "";
 }
 
 function keysIn({ command, args, session }: Call): readonly string[] {

@@ -46,7 +46,7 @@ export function formatManifest(entries: readonly ManifestEntry[]): string {
 
 function invalid(line: number, problem: string): RedisFileError {
   const advice = "restore it from a backup, or let Redis write it again with BGREWRITEAOF";
-  return new RedisFileError(`is no valid manifest, because line ${line} ${problem}; ${advice}`);
+  return new RedisFileError(`is no valid manifest, because line ${line} ${problem}`, advice);
 }
 
 /** Other fields are ignored, such as the replication offsets of Redis 8. */

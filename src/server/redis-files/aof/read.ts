@@ -3,10 +3,16 @@ import { closeSync, openSync, readSync } from "node:fs";
 import type { StopSignal } from "#base/clock.ts";
 import { KvError } from "#base/errors.ts";
 import { ReplyError } from "../../redis/resp/reply.ts";
-import { type RdbOptions, type RdbSummary, readRdb, verifyRdb } from "../rdb/read.ts";
-import { type Dialect, RedisFileError, type RedisRecord } from "../records.ts";
+import { type RdbOptions, type RdbSummary, readRdbInSteps } from "../rdb/read.ts";
+import {
+  type Origin,
+  type RecordSteps,
+  RedisFileError,
+  type RedisRecord,
+  withoutPauses,
+} from "../records.ts";
 import { CommandReader, REPAIR_ADVICE, type Section, scanCommands } from "./commands.ts";
-import { CommandFailure } from "./failure.ts";
+import { CommandFailure, REWRITE_ADVICE } from "./failure.ts";
 import { type AppendOnlyFiles, inFile } from "./find.ts";
 import type { KeyspaceOptions } from "./keyspace.ts";
 import { dataEndOf } from "./marker.ts";
@@ -14,26 +20,30 @@ import { Replay } from "./replay.ts";
 import { isSpillError } from "./spill.ts";
 
 const MIB = 1024 * 1024;
-/** The event loop gets a turn after this many commands or records. */
-const STEPS_PER_TURN = 4_096;
+/** The event loop gets a turn after this long. */
+const TURN_MS = 10;
 
 export interface AppendOnlyOptions extends Partial<KeyspaceOptions> {
   readonly temporaryDirectory: string;
   /** Whether a torn last command or an unfinished MULTI is dropped instead of refused. */
   readonly loadsTruncated: boolean;
   readonly signal?: StopSignal | undefined;
+  /** Called before each turn of the event loop, with the size of the commands that have run. */
+  readonly onProgress?: (replayedBytes: number) => void;
 }
 
 /** It keeps files open until it is disposed of. */
 export interface AppendOnlyState extends Disposable {
   /** Undefined unless the first file starts as an RDB file. */
-  readonly dialect: Dialect | undefined;
+  readonly origin: Origin | undefined;
   /** How much of the last file was dropped as torn. */
   readonly droppedBytes: number;
   /** Whether kvnode has marked the files as lacking writes. The marker itself is skipped. */
   readonly isMarked: boolean;
   /** Yields each key once, with the databases in any order. It may be called again. */
   records(): Generator<RedisRecord>;
+  /** Like `records`. `onRead` counts the bytes of the base file. */
+  recordsInSteps(onRead?: RdbOptions["onRead"]): RecordSteps;
 }
 
 /** Resolves once everything is verified. Throws RedisFileError, and errors of the file system. */
@@ -43,11 +53,13 @@ export async function readAppendOnly(
 ): Promise<AppendOnlyState> {
   const reading = new Reading(files, options);
   try {
-    let steps = 0;
+    let turnEndsMs = 0;
     for (const _ of reading.steps()) {
-      if (++steps % STEPS_PER_TURN > 0) continue;
+      if (performance.now() < turnEndsMs) continue;
+      options.onProgress?.(reading.replayedBytes);
       await new Promise((resolve) => setImmediate(resolve));
       options.signal?.throwIfAborted();
+      turnEndsMs = performance.now() + TURN_MS;
     }
     return reading;
   } catch (error) {
@@ -57,7 +69,8 @@ export async function readAppendOnly(
 }
 
 class Reading implements AppendOnlyState {
-  dialect: Dialect | undefined;
+  origin: Origin | undefined;
+  replayedBytes = 0;
   droppedBytes = 0;
   isMarked = false;
   readonly #files: AppendOnlyFiles;
@@ -77,6 +90,7 @@ class Reading implements AppendOnlyState {
 
   *steps(): Generator<unknown> {
     const replay = this.#replay;
+    const { keyspace } = replay;
     // A Redis that is running may remove a file, or append to it.
     for (const path of this.#files.paths) this.#fds.push(openSync(path, "r"));
     const [first] = this.#fds;
@@ -86,7 +100,7 @@ class Reading implements AppendOnlyState {
       this.#file = file;
       const isBase = file === 0 && this.#hasBase;
       if (isBase && !this.#rdbOptions.isPreamble) continue;
-      const start = isBase ? verifyRdb(fd, this.#rdbOptions).end : 0;
+      const start = isBase ? (yield* readRdbInSteps(fd, this.#rdbOptions)).end : 0;
       const { end, isMarked } = dataEndOf(fd);
       this.isMarked ||= isMarked;
       sections.set(file, yield* this.#scan({ fd, start, end }));
@@ -94,31 +108,46 @@ class Reading implements AppendOnlyState {
     this.#file = 0;
     const base = this.#base();
     let next = base.next();
-    for (; !next.done; next = base.next()) yield replay.offer(next.value);
-    this.dialect = next.value?.dialect;
+    for (; !next.done; next = base.next()) {
+      if (next.value !== undefined) replay.offer(next.value);
+      if (keyspace.isBehind) yield* keyspace.catchUp();
+      yield;
+    }
+    const summary = next.value;
+    this.origin = summary && { dialect: summary.dialect, loadedVersion: summary.loadedVersion };
     for (const [file, section] of sections) {
       this.#file = file;
       const reader = new CommandReader(section);
+      const bytesBefore = this.replayedBytes;
       for (let args = reader.next(); args !== undefined; args = reader.next()) {
-        yield replay.run(args, { file, offset: reader.offset });
+        replay.run(args, { file, offset: reader.offset });
+        if (keyspace.isBehind) yield* keyspace.catchUp();
+        this.replayedBytes = bytesBefore + reader.offset - section.start;
+        yield;
       }
     }
-    yield* replay.keyspace.finish();
+    yield* keyspace.finish();
   }
 
   records(): Generator<RedisRecord> {
-    return this.#replay.records(this.#base());
+    return withoutPauses(this.recordsInSteps());
+  }
+
+  recordsInSteps(onRead?: RdbOptions["onRead"]): RecordSteps {
+    return this.#replay.records(this.#base(onRead));
   }
 
   explain(error: unknown): unknown {
     if (isSpillError(error)) {
       const needs = `needs a temporary file in ${this.#options.temporaryDirectory}`;
       const advice = "make sure that this directory is writable and has room";
-      return new RedisFileError(`${needs}, which failed (${error.message}); ${advice}`);
+      return new RedisFileError(`${needs}, which failed (${error.message})`, advice);
     }
     // Only the records of the base file fail outside a command.
     const isRefusal = error instanceof KvError || error instanceof ReplyError;
-    const cause = isRefusal ? new RedisFileError(`can't be loaded: ${error.message}`) : error;
+    const cause = isRefusal
+      ? new RedisFileError(`has data that kvnode refuses (${error.message})`, REWRITE_ADVICE)
+      : error;
     const { paths, manifest } = this.#files;
     const path = paths[error instanceof CommandFailure ? error.file : this.#file];
     return manifest && path ? inFile(path, cause) : cause;
@@ -136,8 +165,11 @@ class Reading implements AppendOnlyState {
     return { stringBytesMax: this.#options.stringBytesMax, isPreamble };
   }
 
-  #base(): IteratorObject<RedisRecord, RdbSummary | undefined> {
-    return this.#hasBase ? readRdb(this.#fds[0] as number, this.#rdbOptions) : [].values();
+  #base(
+    onRead?: RdbOptions["onRead"],
+  ): IteratorObject<RedisRecord | undefined, RdbSummary | undefined> {
+    if (!this.#hasBase) return [].values();
+    return readRdbInSteps(this.#fds[0] as number, { ...this.#rdbOptions, onRead });
   }
 
   /** Checks the format, and returns the part with whole commands and transactions. */
@@ -156,7 +188,7 @@ class Reading implements AppendOnlyState {
       const advice = isLast
         ? REPAIR_ADVICE
         : "later files build on it, so restore it from a backup";
-      throw new RedisFileError(`ends within the ${what} at offset ${end}; ${advice}`);
+      throw new RedisFileError(`ends within the ${what} at offset ${end}`, advice);
     }
     this.droppedBytes = section.end - end;
     return { ...section, end };

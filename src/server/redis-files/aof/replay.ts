@@ -1,5 +1,4 @@
 /** Runs what Redis propagates. Commands on keys go to kvnode's own; the others are handled here. */
-import { refusal } from "#base/errors.ts";
 import { ALL_DATABASES, DATABASES } from "#core/entries/keys/databases.ts";
 import { keyArguments } from "../../redis/commands/table/command.ts";
 import { findCommand } from "../../redis/commands/table/table.ts";
@@ -9,8 +8,8 @@ import { syntaxError } from "../../redis/resp/errors.ts";
 import { type Args, copyOf } from "../../redis/resp/parser.ts";
 import { OK, type Reply, toBytes } from "../../redis/resp/reply.ts";
 import { readDump } from "../rdb/read-dump.ts";
-import type { RedisRecord } from "../records.ts";
-import { asFailure, CommandFailure, type Place } from "./failure.ts";
+import type { RecordSteps, RedisRecord } from "../records.ts";
+import { asFailure, CommandProblem, type Place } from "./failure.ts";
 import { KeyFilter } from "./key-filter.ts";
 import { Keyspace, type KeyspaceOptions } from "./keyspace.ts";
 import { ReplayedScripts } from "./scripts.ts";
@@ -62,12 +61,12 @@ export class Replay {
   }
 
   /** The final state, given the records of the base file again. */
-  *records(base: Iterable<RedisRecord>): Generator<RedisRecord> {
+  *records(base: Iterable<RedisRecord | undefined>): RecordSteps {
     for (const source of this.#libraries.values()) yield { kind: "library", source };
     for (const record of base) {
-      if (this.#needs(record)) continue;
-      if (record.kind === "library" || record.key === undefined) yield record;
-      else if (!this.#flushed.has(record.db)) yield this.#renumbered(record);
+      if (record === undefined || this.#needs(record)) yield;
+      else if (record.kind === "library" || record.key === undefined) yield record;
+      else yield this.#flushed.has(record.db) ? undefined : this.#renumbered(record);
     }
     for (const record of this.keyspace.records()) yield this.#renumbered(record);
   }
@@ -80,7 +79,9 @@ export class Replay {
   /** The database that has the keys of this one, because SWAPDB moves none. */
   #storedIn(db: number): number {
     if (db < DATABASES) return this.#numbers.indexOf(db);
-    throw refusal("too_large", `it has only databases 0 to ${DATABASES - 1}`);
+    throw new CommandProblem(
+      `uses database ${db}, but kvnode has only databases 0 to ${DATABASES - 1}`,
+    );
   }
 
   #needs(record: RedisRecord): boolean {
@@ -191,7 +192,7 @@ export class Replay {
     const selected = this.#selected;
     this.#isInScript = true;
     const problem = this.#scripts.run(args, (called) => toBytes(this.#run(called)));
-    if (problem !== undefined) throw new CommandFailure(args, this.#place, problem);
+    if (problem !== undefined) throw new CommandProblem(problem);
     this.#isInScript = false;
     this.#selected = selected;
     return OK;

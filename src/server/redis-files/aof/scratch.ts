@@ -13,7 +13,12 @@ import { keysUsedBy } from "../../redis/commands/toolkit/plans.ts";
 import { errorReply, failsOneCommand } from "../../redis/resp/errors.ts";
 import type { Args } from "../../redis/resp/parser.ts";
 import type { Reply } from "../../redis/resp/reply.ts";
-import type { PlannedCommand, Session, ViewCommand } from "../../redis/session/client.ts";
+import type {
+  NamedCommand,
+  PlannedCommand,
+  Session,
+  ViewCommand,
+} from "../../redis/session/client.ts";
 import { operationsOf } from "../record-operations.ts";
 import type { MembersRecord, StringRecord } from "../records.ts";
 import { storedRecords } from "../stored-records.ts";
@@ -21,7 +26,7 @@ import { storedRecords } from "../stored-records.ts";
 export type ValueRecord = StringRecord | MembersRecord;
 
 export interface Call {
-  readonly command: PlannedCommand | ViewCommand;
+  readonly command: NamedCommand & (PlannedCommand | ViewCommand);
   readonly args: Args;
   readonly session: Session;
 }
@@ -65,6 +70,13 @@ export class Scratch {
 
   has(key: string): boolean {
     return this.#replica.sequenceOf(key) > 0;
+  }
+
+  /** The key's value, if that is a string of at most this size. */
+  shortString(key: string, bytesMax: number): string | undefined {
+    const outline = this.#replica.outline(key);
+    const isShort = outline?.type === "string" && (outline.valueBytes ?? 0) <= bytesMax;
+    return isShort ? this.#replica.get(key)?.value : undefined;
   }
 
   load(record: ValueRecord): void {

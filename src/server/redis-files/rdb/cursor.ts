@@ -2,7 +2,7 @@ import type { TextBytes } from "#base/utf8.ts";
 import { RedisFileError } from "../records.ts";
 
 export function fileError(problem: string): RedisFileError {
-  return new RedisFileError(`${problem}; use an intact copy, or save it again in Redis`);
+  return new RedisFileError(problem, "use an intact copy, or save it again in Redis");
 }
 
 /** Reads from bytes in memory, and never past their end. */

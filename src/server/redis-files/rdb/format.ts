@@ -9,11 +9,24 @@ export const VERSIONS = {
   streams: 9,
   /** Redis 7.0, which also counts what was added to a stream and read by its groups. */
   libraries: 10,
+  /** Valkey 7 and 8. Valkey 9.0 lays streams out in the same way. */
+  valkey8: 11,
   /** Redis 8.8 and Valkey 9.1 changed how a listpack stores three sizes. */
   shortSizes: 14,
   fieldTtls: { redis: 12, valkey: 80 },
+  /** All records are known up to these versions. A later one only adds types of records. */
   newest: { redis: 14, valkey: 80 },
 } as const;
+
+/** The auxiliary fields that tell who wrote a file. */
+export const AUXILIARY = {
+  redis: "redis-ver",
+  valkey: "valkey-ver",
+  loadedVersion: "kvnode-loaded-version",
+} as const;
+
+/** What kvnode writes in the place of Valkey's release. */
+export const NO_RELEASE = "kvnode";
 
 export function headerOf(version: number): string {
   const magic = version >= VERSIONS.fieldTtls.valkey ? "VALKEY" : "REDIS";

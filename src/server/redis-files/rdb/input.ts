@@ -1,6 +1,7 @@
 /** The lengths and strings of an RDB file, read through a window and added to its checksum. */
 import { fstatSync, readSync } from "node:fs";
 import { formatBytes } from "#base/bytes.ts";
+import { type Refusal, valueTooLarge } from "../records.ts";
 import { crc64 } from "./crc64.ts";
 import { Cursor, fileError } from "./cursor.ts";
 import { LENGTH_32, LENGTH_64 } from "./format.ts";
@@ -19,9 +20,11 @@ const NOTHING = Buffer.alloc(0);
 export class RdbInput extends Cursor {
   readonly stringBytesMax: number;
   /** Why kvnode can't hold the current key. Reading goes on, to find where the next one starts. */
-  refusal: string | undefined;
+  refusal: Refusal | undefined;
   /** It only looks for a refusal, and so passes over the packs that are too small for one. */
   isSkimming = false;
+  /** Called with the number of bytes that have been read since the last call. */
+  onRead: ((bytes: number) => void) | undefined;
   /** An open file, or all of the bytes. */
   readonly #source: number | Buffer;
   readonly #size: number;
@@ -78,29 +81,31 @@ export class RdbInput extends Cursor {
     return count;
   }
 
-  /** A string above the limit is skipped, and refuses the key. */
-  string(bytesMax = this.stringBytesMax, what = "a value"): string {
+  /** A string above the limit is skipped, and refuses the key. `what` names another limit. */
+  string(bytesMax = this.stringBytesMax, what?: string): string {
     const first = this.byte();
     if (first >= INTEGER && first < COMPRESSED) return this.decimal(1 << (first - INTEGER));
     if (first < 0x40 && first <= bytesMax) return this.text(first);
     const bytes = this.#bytes(first, bytesMax);
-    if (bytes === undefined) this.refuseSize(what, bytesMax);
-    return bytes?.toString("latin1") ?? "";
+    if (typeof bytes !== "number") return bytes.toString("latin1");
+    if (what === undefined) this.refuseValue(bytes);
+    else this.refuse(`${what} is larger than ${formatBytes(bytesMax)}`);
+    return "";
   }
 
   /** A string with a structure of its own. It is valid until the next read. */
   pack(): Cursor | undefined {
     const { offset } = this;
     const bytes = this.#bytes(this.byte(), this.stringBytesMax + PACK_BYTES_MAX);
-    if (bytes === undefined) this.refuseSize("a value", this.stringBytesMax);
-    else if (this.isSkimming && bytes.length * UNPACKED_RATIO_MAX < this.stringBytesMax) return;
-    return bytes && new Cursor(bytes, offset);
+    if (typeof bytes === "number") return void this.refuseValue(bytes);
+    if (this.isSkimming && bytes.length * UNPACKED_RATIO_MAX < this.stringBytesMax) return;
+    return new Cursor(bytes, offset);
   }
 
   /** Returns whether the string was empty. */
   skipString(): boolean {
     const first = this.byte();
-    if (first < INTEGER || first >= COMPRESSED) return this.#bytes(first, 0) !== undefined;
+    if (first < INTEGER || first >= COMPRESSED) return typeof this.#bytes(first, 0) !== "number";
     this.advance(1 << (first - INTEGER));
     return false;
   }
@@ -109,11 +114,16 @@ export class RdbInput extends Cursor {
     for (let left = count; left > 0; left--) this.length();
   }
 
-  refuseSize(what: string, bytesMax: number): void {
-    this.refusal ??= `${what} is larger than ${formatBytes(bytesMax)}`;
+  refuse(reason: string | undefined): void {
+    if (reason !== undefined) this.refusal ??= { reason };
   }
 
-  #bytes(first: number, bytesMax: number): Buffer | undefined {
+  refuseValue(bytes: number): void {
+    this.refusal ??= valueTooLarge(bytes, this.stringBytesMax);
+  }
+
+  /** Returns only the size of a string above the limit. */
+  #bytes(first: number, bytesMax: number): Buffer | number {
     const isCompressed = first === COMPRESSED;
     const stored = isCompressed ? this.length() : this.length(first);
     const size = isCompressed ? this.length() : stored;
@@ -126,7 +136,7 @@ export class RdbInput extends Cursor {
       for (let left = stored; left > 0; left -= WINDOW_BYTES) {
         this.advance(Math.min(left, WINDOW_BYTES));
       }
-      return undefined;
+      return size;
     }
     const bytes = isCompressed ? decompress(this.view(stored), size) : this.view(stored);
     if (bytes === undefined) throw this.damaged("a compressed string is invalid");
@@ -142,6 +152,7 @@ export class RdbInput extends Cursor {
   protected override refill(bytes: number): void {
     this.#expect(bytes);
     this.#crc = this.checksum;
+    this.onRead?.(this.at);
     this.origin += this.at;
     this.at = 0;
     // The window grows only for one large string.

@@ -1,6 +1,7 @@
 /** Reads the payload of RESTORE or FUNCTION RESTORE: values, the RDB version, and a checksum. */
-import { RedisFileError, type RedisRecord, type StringRecord } from "../records.ts";
+import { type RedisRecord, type StringRecord, withoutPauses } from "../records.ts";
 import { crc64 } from "./crc64.ts";
+import { fileError } from "./cursor.ts";
 import { OPCODES, TYPES, VERSIONS } from "./format.ts";
 import { RdbInput } from "./input.ts";
 import { REDIS_ENCODINGS, VALKEY_ENCODINGS } from "./read-collections.ts";
@@ -20,7 +21,7 @@ export function* readDump(
   const end = bytes.length - FOOTER_BYTES;
   const checksum = end < 0 ? undefined : bytes.readBigUInt64LE(end + 2);
   if (checksum !== 0n && checksum !== crc64(bytes.subarray(0, end + 2))) {
-    throw new RedisFileError("has a wrong checksum");
+    throw fileError("has a wrong checksum");
   }
   const isValkey = bytes.readUInt16LE(end) >= VERSIONS.fieldTtls.valkey;
   const input = new RdbInput(bytes.subarray(0, end), 0, stringBytesMax);
@@ -36,7 +37,7 @@ export function* readDump(
   if (code === TYPES.string) {
     const value = input.string();
     if (input.refusal === undefined) yield { kind: "string", ...target, value };
-  } else if (encoding) yield* readParts(input, encoding, target);
-  else input.refusal = "it has a module's data, or a type that kvnode lacks";
-  if (input.refusal !== undefined) yield { kind: "unsupported", ...target, reason: input.refusal };
+  } else if (encoding) yield* withoutPauses(readParts(input, encoding, target));
+  else input.refuse(`it has the type ${code}, which kvnode lacks`);
+  if (input.refusal !== undefined) yield { kind: "unsupported", ...target, ...input.refusal };
 }

@@ -1,24 +1,27 @@
 /** Divides a collection into records. */
 import { type CollectionType, hasIds, hasPositions } from "#base/collection-types.ts";
-import { GROUP_MARK } from "#core/entries/collections/group-records.ts";
 import type { CollectionMember } from "#core/entries/collections/member-entry.ts";
-import { inParts, memberBytes } from "../parts.ts";
+import { inParts, memberBytes, PART_MAX, valueBytesOf } from "../parts.ts";
 import type { MembersRecord } from "../records.ts";
 import type { RdbInput } from "./input.ts";
 import type { Encoding } from "./read-collections.ts";
 
-/** Yields nothing if the key is refused, or empty as old versions of Redis could leave one. */
+/** Yields no record if the key is refused, or empty as old versions of Redis could leave one. */
 export function* readParts(
   input: RdbInput,
   [type, read]: Encoding,
   { db, key, expiresAtMs }: Pick<MembersRecord, "db" | "key" | "expiresAtMs">,
-): Generator<MembersRecord> {
+): Generator<MembersRecord | undefined> {
   const start = input.offset;
   for (const { members, isFirst, isLast, end } of inParts(read(input), memberBytes)) {
     for (const member of members) checkSize(input, type, member);
     // A part can't be taken back, so look ahead for a reason to refuse the key.
-    if (isFirst && !isLast) input.refusal ??= findRefusal(input.skimFrom(start), [type, read]);
-    if (input.refusal !== undefined || (members.length === 0 && !hasIds(type))) continue;
+    if (isFirst && !isLast)
+      input.refusal ??= yield* findRefusal(input.skimFrom(start), [type, read]);
+    if (input.refusal !== undefined || (members.length === 0 && !hasIds(type))) {
+      yield;
+      continue;
+    }
     if (!hasPositions(type) && new Set(members.map(({ name }) => name)).size < members.length) {
       throw input.damaged("a collection has the same member twice");
     }
@@ -27,14 +30,16 @@ export function* readParts(
   }
 }
 
-function findRefusal(input: RdbInput, [type, read]: Encoding): string | undefined {
-  for (const member of read(input)) checkSize(input, type, member);
+function* findRefusal(input: RdbInput, [type, read]: Encoding) {
+  let count = 0;
+  for (const member of read(input)) {
+    checkSize(input, type, member);
+    if (++count % PART_MAX.members === 0) yield;
+  }
   return input.refusal;
 }
 
-function checkSize(input: RdbInput, type: CollectionType, { name, value }: CollectionMember): void {
-  if (Math.max(name.length, value.length) <= input.stringBytesMax) return;
-  if (!hasIds(type) || !name.startsWith(GROUP_MARK)) {
-    input.refuseSize("a value", input.stringBytesMax);
-  }
+function checkSize(input: RdbInput, type: CollectionType, member: CollectionMember): void {
+  const bytes = valueBytesOf(type, member);
+  if (bytes > input.stringBytesMax) input.refuseValue(bytes);
 }

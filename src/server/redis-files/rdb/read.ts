@@ -2,16 +2,21 @@
 import { KEY_BYTES_MAX } from "#base/binary-keys.ts";
 import { LAST_DATABASE } from "#base/databases.ts";
 import {
-  type Dialect,
+  KEY_TOO_LARGE,
+  type Origin,
+  type RecordSteps,
   RedisFileError,
   type RedisRecord,
+  type Refusal,
   type UnsupportedRecord,
+  withoutPauses,
 } from "../records.ts";
 import { fileError } from "./cursor.ts";
-import { HEADER_BYTES, headerOf, OPCODES, TYPES, VERSIONS } from "./format.ts";
+import { headerOf, OPCODES, TYPES, VERSIONS } from "./format.ts";
 import { RdbInput } from "./input.ts";
 import { REDIS_ENCODINGS, VALKEY_ENCODINGS } from "./read-collections.ts";
 import { readParts } from "./read-parts.ts";
+import { readStart } from "./read-start.ts";
 import {
   skipArray,
   skipKeyMetadata,
@@ -27,10 +32,10 @@ export interface RdbOptions {
   readonly stringBytesMax?: number | undefined;
   /** Other bytes may follow the checksum, as in an append-only file. */
   readonly isPreamble?: boolean | undefined;
+  readonly onRead?: RdbInput["onRead"];
 }
 
-export interface RdbSummary {
-  readonly dialect: Dialect;
+export interface RdbSummary extends Origin {
   readonly version: number;
   /** The offset after the checksum. */
   readonly end: number;
@@ -45,8 +50,8 @@ export interface VerifiedRdb extends RdbSummary {
 }
 
 const STRING_BYTES_MAX = 512 * 1024 * 1024;
-/** A library of this size is yielded whatever the limit for values is. */
-const LIBRARY_BYTES = 16 * 1024 * 1024;
+/** A library or the name of a key is read up to this size, whatever the limit for values is. */
+const TEXT_BYTES = 16 * 1024 * 1024;
 /** `redis-cli --rdb -` can't remove the random hex digits that end a transfer to a replica. */
 const MARK_BYTES = 40;
 
@@ -54,41 +59,41 @@ const MARK_BYTES = 40;
  * Throws RedisFileError, at the latest for the checksum after the last record. A key is either
  * yielded whole, or as one `unsupported` record.
  */
-export function* readRdb(fd: number, options: RdbOptions = {}): Generator<RedisRecord, RdbSummary> {
+export function readRdb(fd: number, options: RdbOptions = {}): Generator<RedisRecord, RdbSummary> {
+  return withoutPauses(readRdbInSteps(fd, options));
+}
+
+export function* readRdbInSteps(fd: number, options: RdbOptions): RecordSteps<RdbSummary> {
   const input = new RdbInput(fd, options.start ?? 0, options.stringBytesMax ?? STRING_BYTES_MAX);
-  const version = readHeader(input);
+  input.onRead = options.onRead;
+  const { version, origin, code: first } = readStart(input);
   const isValkey = version >= VERSIONS.fieldTtls.valkey;
   const encodings = isValkey ? VALKEY_ENCODINGS : REDIS_ENCODINGS;
-  let dialect: Dialect = isValkey ? "valkey" : "redis";
   let db = 0;
   let expiresAtMs: number | undefined;
-  for (let code = input.byte(); code !== OPCODES.end; code = input.byte()) {
-    if (code < OPCODES.keyMetadata) {
-      const key = input.string(KEY_BYTES_MAX, "the key");
-      const isNamed = key !== "" || input.refusal === undefined;
-      if (db > LAST_DATABASE) input.refusal ??= `kvnode has only databases 0 to ${LAST_DATABASE}`;
-      const encoding = encodings[code];
+  for (let code = first; code !== OPCODES.end; code = input.byte()) {
+    const encoding = encodings[code];
+    const isForeign = code === TYPES.module || (code === TYPES.array && !isValkey);
+    if (code === TYPES.string || encoding !== undefined || isForeign) {
+      const key = input.string(TEXT_BYTES, "the key");
+      const name = key !== "" || input.refusal === undefined ? key : undefined;
+      if (key.length > KEY_BYTES_MAX) input.refusal ??= KEY_TOO_LARGE;
+      if (db > LAST_DATABASE) input.refuse(`kvnode has only databases 0 to ${LAST_DATABASE}`);
       if (code === TYPES.string) {
         const value = input.string();
         if (input.refusal === undefined) yield { kind: "string", db, key, expiresAtMs, value };
       } else if (encoding) yield* readParts(input, encoding, { db, key, expiresAtMs });
-      else if (code === TYPES.module) input.refusal = skipModuleValue(input);
-      else if (code === TYPES.array && !isValkey) input.refusal = skipArray(input);
-      else throw input.damaged(`a key has the unknown type ${code}`);
-      if (input.refusal !== undefined) yield refused(input, db, isNamed ? key : undefined);
+      else input.refuse(code === TYPES.module ? skipModuleValue(input) : skipArray(input));
+      if (input.refusal !== undefined) yield refused(input, { db, key: name, expiresAtMs });
       expiresAtMs = undefined;
     } else if (code === OPCODES.expiryMs || code === OPCODES.expirySeconds) {
       const time = code === OPCODES.expiryMs ? input.time() : 1000 * input.unsigned(4);
       expiresAtMs = time === -1 ? undefined : time;
     } else if (code === OPCODES.select) db = input.length();
-    else if (code === OPCODES.aux) {
-      // Valkey 7 and 8 write Redis's header.
-      if (input.string(KEY_BYTES_MAX) === "valkey-ver") dialect = "valkey";
-      input.skipString();
-    } else if (code === OPCODES.keyMetadata && !isValkey) input.refusal = skipKeyMetadata(input);
-    else if (!skipHint(input, code)) yield* readKeyless(input, code, db);
+    else if (code === OPCODES.keyMetadata && !isValkey) input.refuse(skipKeyMetadata(input));
+    else if (!skipHint(input, code)) yield* readKeyless(input, { code, db, version });
   }
-  return { dialect, version, end: readEnd(input, version, options) };
+  return { ...origin, version, end: readEnd(input, version, options) };
 }
 
 /** Reads a whole file, so that damage is found before any of its records is used. */
@@ -107,48 +112,51 @@ export function verifyRdb(fd: number, options: RdbOptions = {}): VerifiedRdb {
   }
 }
 
-function readHeader(input: RdbInput): number {
-  const header = input.text(HEADER_BYTES);
-  const [, magic, digits] = /^(REDIS|VALKEY)(\d+)$/.exec(header) ?? [];
-  const version = Number(digits);
-  const newest = VERSIONS.newest[magic === "VALKEY" ? "valkey" : "redis"];
-  if (version > newest) {
-    throw new RedisFileError(
-      `has the format ${header}, and this kvnode reads up to ${headerOf(newest)}; upgrade ` +
-        "kvnode, or copy from the running server with kvnode import --from",
-    );
-  }
-  if (version > 0 && header === headerOf(version)) return version;
-  throw new RedisFileError("does not start like an RDB file; use one that Redis or Valkey saved");
-}
-
-/** Returns false unless the record only helps Redis to size its tables or to evict. */
+/** Returns false unless the record only helps Redis to size its tables, to evict or to cache. */
 function skipHint(input: RdbInput, code: number): boolean {
   if (code === OPCODES.slotInfo) input.skipLengths(3);
   else if (code === OPCODES.resize) input.skipLengths(2);
   else if (code === OPCODES.idle) input.length();
   else if (code === OPCODES.frequency) input.byte();
-  else return false;
+  else if (code === OPCODES.aux) {
+    input.skipString();
+    input.skipString();
+  } else return false;
   return true;
 }
 
-function* readKeyless(input: RdbInput, code: number, db: number): Generator<RedisRecord> {
+function* readKeyless(
+  input: RdbInput,
+  { code, db, version }: Record<"code" | "db" | "version", number>,
+): Generator<RedisRecord> {
   if (code === OPCODES.library) {
-    const source = input.string(
-      Math.max(input.stringBytesMax, LIBRARY_BYTES),
-      "a function library",
-    );
+    const source = input.string(Math.max(input.stringBytesMax, TEXT_BYTES), "a function library");
     if (input.refusal === undefined) yield { kind: "library", source };
-  } else if (code === OPCODES.moduleAux) input.refusal = skipModuleAux(input);
-  else if (code === OPCODES.keyMetadata) input.refusal = skipSlotMigration(input);
-  else throw input.damaged(`a record has the unknown type ${code}`);
-  if (input.refusal !== undefined) yield refused(input, db, undefined);
+  } else if (code === OPCODES.moduleAux) input.refuse(skipModuleAux(input));
+  else if (code === OPCODES.keyMetadata) input.refuse(skipSlotMigration(input));
+  else throw unknownRecord(input, code, version);
+  if (input.refusal !== undefined) {
+    yield refused(input, { db, key: undefined, expiresAtMs: undefined });
+  }
 }
 
-function refused(input: RdbInput, db: number, key: string | undefined): UnsupportedRecord {
-  const reason = input.refusal as string;
+/** A record does not state its length, so an unknown one can't be skipped. */
+function unknownRecord(input: RdbInput, code: number, version: number): RedisFileError {
+  const newest = VERSIONS.newest[version >= VERSIONS.fieldTtls.valkey ? "valkey" : "redis"];
+  if (version <= newest) return input.damaged(`a record has the unknown type ${code}`);
+  return new RedisFileError(
+    `has the format ${headerOf(version)} and a record of type ${code}, which this kvnode lacks`,
+    "upgrade kvnode, or copy from the running server with kvnode import --from",
+  );
+}
+
+function refused(
+  input: RdbInput,
+  place: Pick<UnsupportedRecord, "db" | "key" | "expiresAtMs">,
+): UnsupportedRecord {
+  const refusal = input.refusal as Refusal;
   input.refusal = undefined;
-  return { kind: "unsupported", db, key, reason };
+  return { kind: "unsupported", ...place, ...refusal };
 }
 
 function readEnd(input: RdbInput, version: number, { isPreamble }: RdbOptions): number {

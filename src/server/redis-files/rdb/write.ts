@@ -5,7 +5,15 @@ import type { CollectionMember } from "#core/entries/collections/member-entry.ts
 import { fromSortable } from "#core/entries/collections/sortable.ts";
 import type { Dialect, LibraryRecord, MembersRecord, StringRecord } from "../records.ts";
 import { crc64, crc64OfZeros } from "./crc64.ts";
-import { HEADER_BYTES, headerOf, OPCODES, TYPES, VERSIONS } from "./format.ts";
+import {
+  AUXILIARY,
+  HEADER_BYTES,
+  headerOf,
+  NO_RELEASE,
+  OPCODES,
+  TYPES,
+  VERSIONS,
+} from "./format.ts";
 import { Output } from "./output.ts";
 import { isEntry, StreamWriter } from "./write-stream.ts";
 
@@ -73,12 +81,15 @@ export class RdbWriter {
     this.#firstVersion = options.version ?? VERSIONS.streams;
     this.#version = this.#firstVersion;
     this.#output.text(headerOf(this.#version));
-    for (const [name, value] of Object.entries(options.auxiliary ?? {})) {
+    const { dialect, loadedVersion } = options;
+    // The header has the lowest version that holds the data, so it can't tell the origin.
+    const fields = {
+      ...options.auxiliary,
+      ...(dialect === "valkey" && { [AUXILIARY.valkey]: NO_RELEASE }),
+      ...(loadedVersion !== undefined && { [AUXILIARY.loadedVersion]: String(loadedVersion) }),
+    };
+    for (const [name, value] of Object.entries(fields)) {
       this.#output.byte(OPCODES.aux).string(name).string(value);
-    }
-    // Without a field's TTL, nothing else would tell a later reader the dialect.
-    if (options.dialect === "valkey") {
-      this.#output.byte(OPCODES.aux).string("valkey-ver").string("kvnode");
     }
   }
 

@@ -1,12 +1,19 @@
 /** The settings that follow from Redis's limits on memory, sizes and time. */
 
-import { formatBytes, roundBytes } from "#base/bytes.ts";
+import { formatBytes, readBytes, roundBytes } from "#base/bytes.ts";
 import { REDIS_POLICIES } from "#base/eviction.ts";
 import { VALUE_BYTES_MAX } from "#base/value-bytes.ts";
 import { dataLimitOf, limitFor } from "#core/replication/resources/memory.ts";
-import { type AvailableMemory, DEFAULT_PERCENT, defaultOf } from "../../config/max-memory.ts";
+import {
+  type AvailableMemory,
+  availableMemory,
+  DEFAULT_PERCENT,
+  defaultOf,
+  VALUE_SHARE,
+} from "../../config/max-memory.ts";
 import { type Parsed, SCRIPT_MS_MAX } from "../../config/table.ts";
 import type { Values } from "./read.ts";
+import type { Variables } from "./variables.ts";
 
 const MIB = 1024 ** 2;
 /** The lowest MAX_MEMORY, and what a process may take beyond that. */
@@ -43,6 +50,13 @@ export function limitsOf(values: Values, available: AvailableMemory, notes: stri
     notes.push(`${policy.name} becomes the nearest policy, ${REDIS_POLICIES[policy.nearest]}.`);
   }
   return limits;
+}
+
+/** The default of a single node. It does not follow `maxmemory`, which only limits the data. */
+export function valueLimitOf({ MAX_MEMORY = "" }: Variables, available = availableMemory()) {
+  const memoryBytes = readBytes(MAX_MEMORY) || defaultOf(available).bytes;
+  const bytes = Math.min(VALUE_BYTES_MAX, Math.ceil(VALUE_SHARE * memoryBytes));
+  return { MAX_VALUE_BYTES: String(bytes) };
 }
 
 function memoryFor(dataBytes: number, available: AvailableMemory, notes: string[]): number {

@@ -8,7 +8,7 @@ import { type Environment, SettingError } from "../../config/setting.ts";
 import type { GroupNodeSettings } from "../../config/settings.ts";
 import type { Parsed, SettingName } from "../../config/table.ts";
 import { type FileSettings, persists } from "../file-settings.ts";
-import { limitsOf, SCRIPT_MS } from "./limits.ts";
+import { limitsOf, SCRIPT_MS, valueLimitOf } from "./limits.ts";
 import { accessOf, bindOf, DEFAULT_PORT, networkOf, placesOf } from "./network.ts";
 import { parametersOf } from "./parameters.ts";
 import type { RedisConfig } from "./read.ts";
@@ -38,7 +38,7 @@ export function translate(config: RedisConfig, env: Environment, terminal = fals
   const { own, misspelled } = readVariables(env);
   const isMember = Boolean(own.MEMBERS ?? own.FOLLOWERS) || /follower/i.test(own.ROLE ?? "");
   const opensHttp = isMember || own.PORT !== undefined;
-  const files = filesOf(values);
+  const files = { ...filesOf(values), hasMaxMemory: Boolean(values.maxmemory || own.MAX_MEMORY) };
   const ignored = [...config.ignored].join(", ");
   const notes = ignored === "" ? [] : [`These directives have no effect: ${ignored}.`];
   const preset = {
@@ -50,8 +50,8 @@ export function translate(config: RedisConfig, env: Environment, terminal = fals
     const directive = DIRECTIVE_OF[name];
     notes.push(`KVNODE_${name} has no effect, because ${directive} is set: remove one of them.`);
   }
-  const variables = { ...defaultsOf(env, opensHttp), ...own };
-  const read = readSettings({ env: variables, prefix: PREFIX, preset, terminal });
+  const defaults = { ...defaultsOf(env, opensHttp), ...(!isMember && valueLimitOf(own)) };
+  const read = readSettings({ env: { ...defaults, ...own }, prefix: PREFIX, preset, terminal });
   const { settings: node } = read;
   if (node.role === "worker" || node.role === "controller") {
     throw new SettingError(`This command can't run a ${node.role}: use kvnode serve for that.`);

@@ -1,33 +1,30 @@
 /** Writes all that Redis's files hold to a node that has just started empty, or fails. */
 import { closeSync, openSync } from "node:fs";
 import { join } from "node:path";
+import { attempt } from "#base/attempt.ts";
 import { DATA_FOLDER } from "#base/data-names.ts";
 import { KvError } from "#base/errors.ts";
 import { UsageError } from "#base/exit-code.ts";
 import type { Logger } from "#base/logging/log.ts";
-import { runAtOnce } from "#base/scheduling/time-slice.ts";
-import { size } from "#base/words.ts";
+import { runInSlices } from "#base/scheduling/time-slice.ts";
 import type { Proposer } from "#core/contracts/interfaces/proposer.ts";
 import { ReplyError } from "../../redis/resp/reply.ts";
 import { findAppendOnly } from "../../redis-files/aof/find.ts";
 import { readAppendOnly } from "../../redis-files/aof/read.ts";
-import { readRdb } from "../../redis-files/rdb/read.ts";
-import { RedisFileError, type RedisRecord } from "../../redis-files/records.ts";
+import { readRdbInSteps } from "../../redis-files/rdb/read.ts";
+import { readOrigin } from "../../redis-files/rdb/read-start.ts";
+import { type Origin, type RecordSteps, RedisFileError } from "../../redis-files/records.ts";
 import type { ExtensionParts } from "../../serving/extension.ts";
 import type { FileSettings } from "../file-settings.ts";
 import { type Found, manifestOf } from "./found.ts";
-import type { Contents } from "./ledger.ts";
-import { LoadBatch } from "./load-batch.ts";
+import { noRoom } from "./load-errors.ts";
+import { RecordLoad } from "./load-records.ts";
 import type { StagingStorage } from "./staging-storage.ts";
 
-const BATCH_BYTES = 1024 * 1024;
-/** The garbage from each of a batch's bytes. */
-const GARBAGE = 4;
+/** Only probes and handshakes wait for a slice, so it can be longer than usual. */
+const SLICE_MS = 10;
 /** The newest format that Redis 6 reads. */
 const REDIS_6_VERSION = 9;
-const NO_ROOM =
-  "its data does not fit in memory; raise `maxmemory` or the container's limit, or move the " +
-  "file away if it is only a cache.";
 
 export interface LoadParts extends ExtensionParts {
   readonly files: FileSettings;
@@ -37,93 +34,84 @@ export interface LoadParts extends ExtensionParts {
   readonly logger: Logger;
 }
 
-type Origin = Partial<Pick<Contents, "dialect" | "loadedVersion">>;
+/** The final state of the files. */
+interface Source {
+  readonly origin: Partial<Origin>;
+  records(onRead: (bytes: number) => void): RecordSteps<unknown>;
+}
 
 /** Resolves once the data is durable. Throws UsageError, and the errors of the disk. */
-export async function load(parts: LoadParts): Promise<Origin> {
-  const { found, leader, node, staging, logger } = parts;
-  const startedMs = performance.now();
-  // The file of a full node, kvnode or Redis, is a little above the limit.
-  using _overdraft = node.memory.borrowOverdraft();
+export async function load(parts: LoadParts): Promise<Partial<Origin>> {
+  const {
+    found: { path },
+    node,
+  } = parts;
   try {
-    staging.begin(leader.replica);
-    // This also keeps every key from being evicted.
-    leader.replica.deferIndexes("random");
-    // Batches and TTLs rest on a stored clock.
-    node.group.leader?.engine.storeClock();
-    const origin = await (found.format === "rdb" ? loadRdb(parts) : loadAppendOnly(parts));
-    // Between steps, the engine would not see its own writes.
-    runAtOnce(leader.replica.indexing());
-    staging.adopt();
-    const elapsedMs = Math.round(performance.now() - startedMs);
-    logger.info("redis.files_loaded", { path: found.path, keys: leader.replica.keys, elapsedMs });
-    return origin;
-  } catch (error) {
-    if (error instanceof RedisFileError) {
-      throw new UsageError(`${found.path} ${error.message.replace(/\.?$/, ".")}`);
-    }
+    return await loadFiles(parts);
+  } catch (thrown) {
+    const isFull = thrown instanceof KvError && thrown.code === "out_of_memory";
+    const error = isFull ? noRoom() : thrown;
+    if (error instanceof RedisFileError) throw new UsageError(`${path} ${error.message}.`);
     if (!(error instanceof KvError || error instanceof ReplyError)) throw error;
-    const isFull = error instanceof KvError && error.code === "out_of_memory";
-    const reason = node.journal.failure?.message ?? (isFull ? NO_ROOM : error.message);
-    throw new UsageError(`${found.path} can't be loaded: ${reason}`);
+    throw new UsageError(`${path} can't be loaded: ${(node.journal.failure ?? error).message}`);
   }
 }
 
-async function loadRdb(parts: LoadParts): Promise<Origin> {
-  const { path } = parts.found;
-  // kvnode's own files have a low version whenever their data allows that.
-  const head = await Bun.file(path).slice(0, 32).text();
-  const fd = openSync(path, "r");
-  try {
-    const records = readRdb(fd, { stringBytesMax: parts.server.maxValueBytes });
-    const { dialect, version } = await writeRecords(records, parts);
-    return { dialect, ...(head.includes("redis-ver") && { loadedVersion: version }) };
-  } finally {
-    closeSync(fd);
-  }
+async function loadFiles(parts: LoadParts): Promise<Partial<Origin>> {
+  const { files, found, leader, node, staging, stopping, logger } = parts;
+  const { path } = found;
+  const startedMs = performance.now();
+  using cleanup = new DisposableStack();
+  const source =
+    found.format === "rdb" ? openRdb(parts, cleanup) : await replayAppendOnly(parts, cleanup);
+  staging.begin(leader.replica);
+  // This also pauses eviction and expiry.
+  leader.replica.deferIndexes("random");
+  // Batches and TTLs rest on a stored clock.
+  node.group.leader?.engine.storeClock();
+  const slice = node.clock.scheduler.slice(stopping, SLICE_MS);
+  const evicts = files.hasMaxMemory === true && node.memory.eviction !== "none";
+  const records = new RecordLoad({ ...parts, slice, evicts });
+  const onRead = () => {};
+  await records.writeRequired(source.records(onRead));
+  if (evicts) await records.writeEvictable(source.records(onRead));
+  await runInSlices(leader.replica.indexing(), slice);
+  stopping.throwIfAborted();
+  staging.adopt();
+  const { droppedKeys } = records;
+  if (droppedKeys > 0) logger.warn("redis.keys_dropped", { path, keys: droppedKeys });
+  const elapsedMs = Math.round(performance.now() - startedMs);
+  logger.info("redis.files_loaded", { path, keys: leader.replica.keys, elapsedMs });
+  return source.origin;
 }
 
-async function loadAppendOnly(parts: LoadParts): Promise<Origin> {
-  const { files, found, server, stopping, logger } = parts;
+function openRdb({ found, server }: LoadParts, cleanup: DisposableStack): Source {
+  const fd = cleanup.adopt(openSync(found.path, "r"), closeSync);
+  return {
+    origin: readOrigin(fd),
+    records: (onRead) => readRdbInSteps(fd, { stringBytesMax: server.maxValueBytes, onRead }),
+  };
+}
+
+async function replayAppendOnly(parts: LoadParts, cleanup: DisposableStack): Promise<Source> {
+  const { files, found, stopping, logger } = parts;
   const isSingle = found.path !== manifestOf(files);
   const listed = isSingle ? { ...found, manifest: undefined } : findAppendOnly(found.path);
-  using state = await readAppendOnly(listed, {
+  // The node's limit for values applies only to those that remain at the end.
+  const state = await readAppendOnly(listed, {
     temporaryDirectory: join(files.directory, DATA_FOLDER),
     loadsTruncated: files.loadsTruncated,
-    stringBytesMax: server.maxValueBytes,
     signal: stopping,
   });
-  const { dialect, droppedBytes } = state;
-  await writeRecords(state.records(), parts);
+  const { droppedBytes } = cleanup.use(state);
   if (droppedBytes > 0) logger.warn("redis.files_truncated", { path: found.path, droppedBytes });
-  return { ...(dialect && { dialect }), ...(isSingle && { loadedVersion: REDIS_6_VERSION }) };
-}
-
-async function writeRecords<Result>(records: Generator<RedisRecord, Result>, parts: LoadParts) {
-  const { leader, server, node, garbage, stopping } = parts;
-  let batch = new LoadBatch(leader);
-  for (;;) {
-    const { done, value: record } = records.next();
-    if (done || batch.bytes >= BATCH_BYTES) {
-      await batch.write(server.service);
-      garbage.made(GARBAGE * batch.bytes);
-      batch = new LoadBatch(leader);
-      stopping.throwIfAborted();
-      if (node.memory.roomBytes < 0) throw new RedisFileError(`can't be loaded: ${NO_ROOM}`);
-    }
-    if (done) return record as Result;
-    if (record.kind === "unsupported") throw unsupported(record, server.maxValueBytes);
-    if (record.kind !== "library") batch.add(record);
-    else await server.libraries.change({ do: "load", text: record.source });
-  }
-}
-
-function unsupported(record: Extract<RedisRecord, { kind: "unsupported" }>, valueBytesMax: number) {
-  const { db, key, reason } = record;
-  const what = key === undefined ? "data" : `the key ${JSON.stringify(key)} in database ${db}`;
-  const advice =
-    key !== undefined && reason.includes("is larger than")
-      ? `raise KVNODE_MAX_VALUE_BYTES above ${size(valueBytesMax)}, or remove it with Redis`
-      : "remove it with Redis first";
-  return new RedisFileError(`has ${what} that kvnode can't hold (${reason}); ${advice}.`);
+  // Commands alone do not tell who wrote them, but the same server has saved the RDB file.
+  const rdb = join(files.directory, files.dbFilename);
+  const origin =
+    state.origin ?? attempt(() => readOrigin(cleanup.adopt(openSync(rdb, "r"), closeSync)));
+  const loadedVersion = origin?.loadedVersion ?? (isSingle ? REDIS_6_VERSION : undefined);
+  return {
+    origin: { ...origin, loadedVersion },
+    records: (onRead) => state.recordsInSteps(onRead),
+  };
 }

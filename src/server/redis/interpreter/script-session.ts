@@ -17,7 +17,7 @@ import type { ChannelKind } from "../pubsub/envelope.ts";
 import { errorReply, failsOneCommand } from "../resp/errors.ts";
 import type { Args } from "../resp/parser.ts";
 import { fail, type Protocol, type Reply, toBytes } from "../resp/reply.ts";
-import type { InScript, NamedCommand, Session } from "../session/client.ts";
+import type { InScript, NamedCommand, NodeSession } from "../session/client.ts";
 import { invalidCursor } from "../session/cursors.ts";
 import { takeAllowanceMs } from "./allowance.ts";
 
@@ -29,7 +29,7 @@ const CURSOR_ANSWERS = new WeakMap<RedisCall, Map<number, string | undefined>>()
 /** Other requests queue behind the script, so an invalid cursor must not wait for a frozen node. */
 const CURSOR_ANSWER_MS = 1_000;
 
-export type InterpreterParts = Pick<Session, "server">;
+export type InterpreterParts = Pick<NodeSession, "server">;
 
 export interface ScriptRun {
   readonly call: RedisCall;
@@ -41,7 +41,7 @@ export interface ScriptRun {
 }
 
 export class ScriptSession implements InScript, ScriptHost {
-  readonly server: Session["server"];
+  readonly server: NodeSession["server"];
   readonly token: Grant | undefined;
   readonly scriptKeys: readonly string[];
   readonly view: View;

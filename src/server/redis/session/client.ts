@@ -42,11 +42,19 @@ export interface Session {
   readonly token: Grant | undefined;
   /** In a script, the keys that it has declared. */
   readonly scriptKeys?: readonly string[];
+  /** The replay of an append-only file runs these commands too, and has no more of a node. */
+  readonly server: Pick<LeaderCommandParts, "maxValueBytes" | "counts"> & {
+    readonly service: Pick<LeaderCommandParts["service"], "partitioned">;
+  };
+}
+
+/** The caller of a command that needs a running node. */
+export interface NodeSession extends Session {
   readonly server: LeaderCommandParts & Pick<Server, "clients">;
 }
 
 /** A running script, as the caller of a command. */
-export interface InScript extends Session {
+export interface InScript extends NodeSession {
   database: number;
   readonly view: View;
   /** Publishes the message after the commit, and returns the number of local subscribers. */
@@ -127,7 +135,7 @@ export interface Blocking {
 export interface ScriptCommand extends Signature {
   readonly kind: "script";
   readonly check?: NodeCommand["check"];
-  readonly plan: (args: Args, session: Session) => Plan;
+  readonly plan: (args: Args, session: NodeSession) => Plan;
   /** Returns a promise if the script must first be fetched from another node. */
   readonly prepare?: (args: Args, client: Client) => Promise<void> | undefined;
 }
@@ -146,7 +154,7 @@ export interface NodeCommand extends Signature {
   /** Makes it a part of the transaction in EXEC. `isListed` if an earlier command lists keys. */
   readonly planInMulti?: (args: Args, client: Client, isListed: boolean) => Plan;
   /** Runs the calls of that plan at the leader. */
-  readonly evaluate?: ViewCommand["evaluate"];
+  readonly evaluate?: (args: Args, session: NodeSession, view: View) => Reply;
   /** Runs at the start of EXEC. */
   readonly prepare?: (args: Args, client: Client) => Promise<void>;
   /** Replaces `run` inside EXEC, where commands must not block. */
@@ -203,7 +211,7 @@ const ID_BASE = randomInt(2 ** 46);
 const SCAN_STOPPED =
   "TRYAGAIN The connection is closing, so this scan was stopped; keep it open, or use SCAN.";
 
-export class Client implements Session {
+export class Client implements NodeSession {
   readonly server: Server;
   readonly id: number;
   /** On the Unix socket, this is the socket's path, and the port is 0. */

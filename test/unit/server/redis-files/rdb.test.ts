@@ -128,6 +128,10 @@ describe("the reader", () => {
     expect(scratch.read(file)).toMatchObject({ dialect: "valkey", records: [{ key: "next" }] });
   });
 
+  test.each(["REDIS0015", "VALKEY081"])("reads the known records of the newer %s", (header) => {
+    expect(contentOf(fileOf(NEXT_KEY, header))).toEqual({ next: "v" });
+  });
+
   test("divides a collection by the number and the size of its members", () => {
     const sizes = [...Array(2_001).fill(1), 300_000, 200_000, 100_000];
     const members = sizes.map((size) => ({ name: "", value: "x".repeat(size) }));
@@ -158,7 +162,12 @@ describe("what kvnode can't hold", () => {
     ["a search index", aux(`\x02\x01\x05${short("index")}`), "none", "RediSearch"],
     ["a key's metadata", `\xf3\x01${hex("00f5c428")}${items}\0\0${short("k")}\0`, "k", "KMT1"],
     ["database 16", `\xfe\x10\x02${short("k")}\x01${short("a")}\xfe\0`, "k", "0 to 15"],
-    ["a long key", `\0${hex("8000004001")}${"k".repeat(16_385)}\0`, "none", "key is larger"],
+    [
+      "a long key",
+      `\0${hex("8000004001")}${"k".repeat(16_385)}\0`,
+      "k".repeat(16_385),
+      "key is larger",
+    ],
   ])("%s is named, and the next key is read", (_, body, key, reason) => {
     const content = contentOf(fileOf(body + NEXT_KEY));
     expect(content).toEqual({ [key]: expect.stringContaining(reason), next: "v" });
@@ -193,10 +202,10 @@ describe("what kvnode can't hold", () => {
 
 describe("damage", () => {
   test.each<[string, Buffer, string]>([
-    ["Redis's next version", fileOf("", "REDIS0015"), "reads up to REDIS0014"],
-    ["Valkey's next version", fileOf("", "VALKEY081"), "reads up to VALKEY080"],
+    ["a new record of Redis", fileOf("\xf2", "REDIS0015"), "REDIS0015 and a record of type 242"],
+    ["a new type of Valkey", fileOf("\x18", "VALKEY081"), "VALKEY081 and a record of type 24"],
     ["another format", bytes('{"key": "value"}'), "does not start like an RDB file"],
-    ["an unknown type", fileOf(`\x63${short("k")}`), "byte 12: a key has the unknown type 99"],
+    ["an unknown type", fileOf(`\x63${short("k")}`), "byte 10: a record has the unknown type 99"],
     ["a string of 4 GB", fileOf(`\0${short("k")}${hex("80ffffffff")}`), "cut off"],
     ["a list of 2 ** 64", fileOf(`\x01${short("k")}${hex(`81${"ff".repeat(8)}`)}`), "cut off"],
     ["500 MB in two bytes", fileOf(`\0${short("k")}${hex("c302801fffffff 0061")}`), "can't hold"],
@@ -245,6 +254,20 @@ describe("the writer", () => {
     const hasStreamsOrLibraries = header === "REDIS0010";
     const version = versionFor(dialect, { hasFieldTtls: record === timed, hasStreamsOrLibraries });
     expect(toRdb([record], { dialect, version })).toEqual(file);
+  });
+
+  test.each([
+    ["redis", "8.8.0", "REDIS0014", 14],
+    ["valkey", "8.1.0", "REDIS0011", 11],
+    ["valkey", "9.0.3", "VALKEY080", 11],
+    ["valkey", "9.1.0", "VALKEY080", 80],
+  ])("passes on that the data came from %s %s", (dialect, release, header, loadedVersion) => {
+    const original = scratch.read(
+      fileOf(`\xfa${short(`${dialect}-ver`)}${short(release)}`, header),
+    );
+    const saved = toRdb([], { ...original, version: undefined, auxiliary: { name: "value" } });
+    expect(saved.toString("latin1")).toStartWith(`REDIS0009\xfa${short("name")}${short("value")}`);
+    expect(scratch.read(saved)).toMatchObject({ dialect, loadedVersion });
   });
 
   test("writes what came from Redis 6 so that Redis 6 loads it", () => {

@@ -6,7 +6,7 @@ import { useTerms } from "#base/terms.ts";
 import { dataLimitOf } from "#core/replication/resources/memory.ts";
 import { type Environment, SettingError } from "#server/config/setting.ts";
 import { ALIASES, HARMLESS, HONORED, UNSAFE } from "#server/redis-server/config/directives.ts";
-import { limitsOf } from "#server/redis-server/config/limits.ts";
+import { limitsOf, valueLimitOf } from "#server/redis-server/config/limits.ts";
 import { readConfig } from "#server/redis-server/config/read.ts";
 import { parseArguments, splitWords } from "#server/redis-server/config/syntax.ts";
 import { termsOf } from "#server/redis-server/config/terms.ts";
@@ -45,6 +45,15 @@ function file(name: string, content: string | Buffer): string {
   writeFileSync(join(dir, name), content);
   return name;
 }
+
+test("values may have 64 MiB if the memory allows that, whatever maxmemory is", () => {
+  const limitOf = (args: string, env = {}) => run(args, env).settings.maxValueBytes;
+  expect(limitOf("", { KVNODE_MAX_MEMORY: "4GiB" })).toBe(64 * MIB);
+  expect(limitOf("", { KVNODE_MAX_MEMORY: "256MiB" })).toBe(8 * MIB);
+  expect(limitOf("--maxmemory 16mb")).toBe(limitOf(""));
+  const container = { bytes: 3072 * MIB, source: "the cgroup limit" } as const;
+  expect(valueLimitOf({}, container)).toEqual({ MAX_VALUE_BYTES: String(64 * MIB) });
+});
 
 describe("the syntax", () => {
   test.each([

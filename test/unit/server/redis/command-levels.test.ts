@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import { FEATURE_LEVEL_MAX, FEATURE_LEVEL_MIN } from "#core/contracts/protocol/protocol.ts";
 import { checkLevel } from "#server/redis/commands/table/level.ts";
 import { COMMANDS, commandOf, PARENTS } from "#server/redis/commands/table/table.ts";
-import type { Session } from "#server/redis/session/client.ts";
+import type { NodeSession } from "#server/redis/session/client.ts";
 import { RELEASED_COMMANDS, RELEASED_LEVEL } from "./released-commands.ts";
 
 const ROWS = [...PARENTS, ...Object.entries(COMMANDS)];
@@ -36,7 +36,7 @@ test("a command of the previous release keeps working during an upgrade", () => 
 test("a command is refused as unknown until the group has its level", () => {
   const command = { ...commandOf(["GET", "key"]), level: FEATURE_LEVEL_MAX };
   const checkAt = (featureLevel: number) => () =>
-    checkLevel(command, { server: { peers: { featureLevel } } } as Session);
+    checkLevel(command, { server: { peers: { featureLevel } } } as NodeSession);
   const message = expect.stringMatching(/^unknown command 'GET', /);
   expect(checkAt(FEATURE_LEVEL_MIN)).toThrow(
     expect.objectContaining({ code: "upgrade_first", message }),

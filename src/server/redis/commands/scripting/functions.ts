@@ -20,7 +20,7 @@ import {
   type Reply,
   set,
 } from "../../resp/reply.ts";
-import type { Client, Command, Plan, Session } from "../../session/client.ts";
+import type { Client, Command, Plan, NodeSession } from "../../session/client.ts";
 import { auditOf } from "../keys/flush.ts";
 import { atNode, inGroup } from "../toolkit/shapes.ts";
 import { kill, scriptPlan } from "./scripts.ts";
@@ -37,7 +37,7 @@ export const FUNCTIONS = inGroup("scripting", {
     since: "7.0.0",
     level: 5,
     ...FCALL,
-    plan: (args, session) => planCall(args, session, true),
+    plan: (args: Args, session: NodeSession) => planCall(args, session, true),
   },
   fcall_ro: {
     summary: "Runs a function that only reads.",
@@ -47,7 +47,7 @@ export const FUNCTIONS = inGroup("scripting", {
     flags: ["readonly"],
     keyFlags: ["RO access"],
     ...FCALL,
-    plan: (args, session) => planCall(args, session, false),
+    plan: (args: Args, session: NodeSession) => planCall(args, session, false),
   },
   function: {
     summary: "Manages libraries of functions.",
@@ -99,7 +99,7 @@ export const FUNCTIONS = inGroup("scripting", {
   },
 });
 
-function planCall(args: Args, session: Session, mayWrite: boolean): Plan {
+function planCall(args: Args, session: NodeSession, mayWrite: boolean): Plan {
   const [, name = "", count = ""] = args;
   if (name.length > NAME_LENGTH_MAX) fail("Function not found");
   if (!/^(0|-?[1-9]\d{0,17})$/.test(count)) fail("Bad number of keys provided");

@@ -18,7 +18,7 @@ import {
   ReplyError,
 } from "../../resp/reply.ts";
 import { isCompileError, scriptOf } from "../../scripts/cache.ts";
-import type { Client, Plan, Session } from "../../session/client.ts";
+import type { Client, Plan, NodeSession } from "../../session/client.ts";
 import type { Found } from "../../session/keyspace.ts";
 import { toInteger, toKey } from "../toolkit/arguments.ts";
 import { callBy } from "../toolkit/plans.ts";
@@ -36,7 +36,7 @@ export const SCRIPTS = inGroup("scripting", {
     since: "2.6.0",
     level: 5,
     ...SCRIPT,
-    plan: (args, session) => bySource(args, session, true),
+    plan: (args: Args, session: NodeSession) => bySource(args, session, true),
   },
   eval_ro: {
     summary: "Like EVAL, but refuses writes.",
@@ -46,7 +46,7 @@ export const SCRIPTS = inGroup("scripting", {
     flags: ["readonly"],
     keyFlags: ["RO access"],
     ...SCRIPT,
-    plan: (args, session) => bySource(args, session, false),
+    plan: (args: Args, session: NodeSession) => bySource(args, session, false),
   },
   evalsha: {
     summary: "Runs a loaded script.",
@@ -55,7 +55,7 @@ export const SCRIPTS = inGroup("scripting", {
     level: 5,
     ...SCRIPT,
     prepare,
-    plan: (args, session) => bySha(args, session, true),
+    plan: (args: Args, session: NodeSession) => bySha(args, session, true),
   },
   evalsha_ro: {
     summary: "Like EVALSHA, but refuses writes.",
@@ -66,7 +66,7 @@ export const SCRIPTS = inGroup("scripting", {
     keyFlags: ["RO access"],
     ...SCRIPT,
     prepare,
-    plan: (args, session) => bySha(args, session, false),
+    plan: (args: Args, session: NodeSession) => bySha(args, session, false),
   },
   script: {
     summary: "Manages loaded scripts.",
@@ -109,7 +109,7 @@ export const SCRIPTS = inGroup("scripting", {
 /** The commands that added their script to the cache. A pipeline may plan them more than once. */
 const introducing = new WeakSet<Args>();
 
-function bySource(args: Args, session: Session, mayWrite: boolean): Plan {
+function bySource(args: Args, session: NodeSession, mayWrite: boolean): Plan {
   const { cache } = session.server.scripts;
   const script = scriptOf(args[1] ?? "");
   const isNew = cache.get(script.sha) === undefined || introducing.has(args);
@@ -118,7 +118,7 @@ function bySource(args: Args, session: Session, mayWrite: boolean): Plan {
   introducing.add(args);
   // An EVALSHA in the same pipeline or MULTI is planned before this one has run.
   cache.add(script, "eval", prefixOf(session.token));
-  function reply(results: readonly Found[], session: Session): Reply {
+  function reply(results: readonly Found[]): Reply {
     if (isCompileError(results[0]?.value ?? "")) cache.forget(script.sha);
     else cache.announce(script, prefixOf(session.token));
     return plan.reply(results, session);
@@ -126,14 +126,14 @@ function bySource(args: Args, session: Session, mayWrite: boolean): Plan {
   return { operations: plan.operations, reply };
 }
 
-function bySha(args: Args, session: Session, mayWrite: boolean): Plan {
+function bySha(args: Args, session: NodeSession, mayWrite: boolean): Plan {
   const script = find(args[1] ?? "", session);
   if (script === undefined) throw new ReplyError("NOSCRIPT No matching script. Please use EVAL.");
   const called = { sha: script.sha, source: script.source, sendsSource: false };
   return scriptPlan(called, args, session, mayWrite);
 }
 
-function find(sha: string, { server }: Session): Script | undefined {
+function find(sha: string, { server }: NodeSession): Script | undefined {
   const { cache } = server.scripts;
   return cache.get(sha) ?? (sha.length === SHA_LENGTH ? cache.get(sha.toLowerCase()) : undefined);
 }
@@ -146,17 +146,17 @@ function prepare([, sha = ""]: Args, client: Client): Promise<void> | undefined 
 export function scriptPlan(
   script: CalledScript & Script,
   args: Args,
-  session: Session,
+  session: NodeSession,
   mayWrite: boolean,
 ): Plan {
   const { token } = session;
   const keys = declaredKeys(args, session);
   const writes = mayWrite && token?.role !== "read" && !hasFlag(script.source, "no-writes");
   const call = callBy(session, { keys, args: args.slice(2), writes }, script);
-  return { operations: [call], reply: publishAndReply };
+  return { operations: [call], reply: (results) => publishAndReply(results, session) };
 }
 
-function declaredKeys(args: Args, session: Session): string[] {
+function declaredKeys(args: Args, session: NodeSession): string[] {
   const count = toInteger(args[2]);
   if (count > args.length - 3) {
     fail("Number of keys can't be greater than number of args");
@@ -170,7 +170,7 @@ function declaredKeys(args: Args, session: Session): string[] {
   return keys;
 }
 
-function publishAndReply([found = {}]: readonly Found[], { server }: Session): Reply {
+function publishAndReply([found = {}]: readonly Found[], { server }: NodeSession): Reply {
   const { value = "", messages } = found;
   for (let at = 0; messages !== undefined && at < messages.length; at += 2) {
     const kind = messages[at] === SHARD_MARK ? "shard" : "channel";

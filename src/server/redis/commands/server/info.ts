@@ -13,7 +13,7 @@ import type { NodeStatus } from "#core/contracts/api/status.ts";
 import { ALL_DATABASES } from "#core/entries/keys/databases.ts";
 import type { Args } from "../../resp/parser.ts";
 import { array, bulk, OK, type Reply, verbatim } from "../../resp/reply.ts";
-import type { Session } from "../../session/client.ts";
+import type { NodeSession } from "../../session/client.ts";
 import { atNode, inGroup } from "../toolkit/shapes.ts";
 
 const EVERY_SECTION = ["all", "everything"];
@@ -36,7 +36,7 @@ export const INFO = inGroup("server", {
   },
 });
 
-function info(args: Args, client: Session): Reply {
+function info(args: Args, client: NodeSession): Reply {
   const asked = args.slice(1).map((arg) => arg.toLowerCase());
   const wantsAll = asked.some((name) => EVERY_SECTION.includes(name));
   const wantsDefault = asked.length === 0 || asked.includes("default");
@@ -64,7 +64,7 @@ const SECONDS_A_DAY = 86_400;
  * kvnode does not measure is left out. Nothing here depends on the number of keys. A token with a
  * prefix gets only what clients need to connect.
  */
-function sectionsOf({ server, token, database }: Session): Readonly<Record<string, Fields>> {
+function sectionsOf({ server, token, database }: NodeSession): Readonly<Record<string, Fields>> {
   const uptime = Math.floor(process.uptime());
   const ofHandshakes = {
     Server: {
@@ -147,7 +147,7 @@ function sectionsOf({ server, token, database }: Session): Readonly<Record<strin
 type Totals = Readonly<Record<string, number>>;
 
 /** The figures that CONFIG RESETSTAT sets to zero. */
-function totalsOf({ counts }: Session["server"], { memory }: NodeStatus): Totals {
+function totalsOf({ counts }: NodeSession["server"], { memory }: NodeStatus): Totals {
   return {
     total_connections_received: counts.connections,
     total_commands_processed: counts.commands,
@@ -167,7 +167,7 @@ function sinceReset(totals: Totals, atReset: Totals): Totals {
   return Object.fromEntries(since);
 }
 
-export function resetStatistics(_: Args, { server }: Session): Reply {
+export function resetStatistics(_: Args, { server }: NodeSession): Reply {
   server.counts.atReset = totalsOf(server, server.service.status());
   server.counts.byCommand.clear();
   server.counts.errors.clear();
@@ -175,7 +175,7 @@ export function resetStatistics(_: Args, { server }: Session): Reply {
 }
 
 /** As in Redis, `used_memory` is the figure that is compared with `maxmemory`. */
-function memory(node: NodeStatus, server: Session["server"], database: number): Fields {
+function memory(node: NodeStatus, server: NodeSession["server"], database: number): Fields {
   const { memory: status, tombstones = 0, tombstoneBytes = 0 } = node;
   const resident = residentBytes();
   const used = status?.usedBytes ?? resident;
@@ -208,7 +208,7 @@ export function policyOf(status: MemoryStatus | undefined, database: number): st
  * Redisson sends WAIT for `connected_slaves`, so it counts the followers that WAIT can. Lettuce
  * connects to those that are listed. Offsets are sequence numbers, not bytes.
  */
-function replication(status: NodeStatus, { discovery }: Session["server"]): Fields {
+function replication(status: NodeStatus, { discovery }: NodeSession["server"]): Fields {
   const counted = status.followers.filter((one) => one.connected && one.synced && !one.learner);
   const listed = counted.flatMap(({ address, watermark, lagMs }) => {
     const at = discovery.endpointOf(address);
@@ -225,7 +225,7 @@ function replication(status: NodeStatus, { discovery }: Session["server"]): Fiel
   };
 }
 
-function commandStats({ counts }: Session["server"]): Fields {
+function commandStats({ counts }: NodeSession["server"]): Fields {
   const fields = [...counts.byCommand].map(([typed, { calls, ms, rejected, failed }]) => [
     `cmdstat_${typed.toLowerCase().replace(" ", "|")}`,
     `calls=${calls},usec=${Math.round(1e3 * ms)},` +
@@ -235,7 +235,7 @@ function commandStats({ counts }: Session["server"]): Fields {
   return Object.fromEntries(fields);
 }
 
-function keyspace({ service }: Session["server"]): Fields {
+function keyspace({ service }: NodeSession["server"]): Fields {
   const fields: Record<string, string> = {};
   for (const database of ALL_DATABASES) {
     const { keys, expiring, totalTtlMs } = service.databaseStats(database);

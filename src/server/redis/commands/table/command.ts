@@ -232,7 +232,7 @@ export function runsInScripts(command: NamedCommand): boolean {
   return command.kind === "node" ? command.inScript !== undefined : command.kind !== "script";
 }
 
-function keyFlagsOf({ keyFlags, kind, needs }: NamedCommand, args: Args): KeyFlags {
+export function keyFlagsOf({ keyFlags, kind, needs }: NamedCommand, args: Args): KeyFlags {
   if (typeof keyFlags === "function") return keyFlags(args);
   return keyFlags ?? [needs === "write" || kind === "script" ? "RW access update" : "RO access"];
 }

@@ -2,10 +2,10 @@
 
 import { refusal } from "#base/errors.ts";
 import { FEATURE_LEVEL_MIN } from "#core/contracts/protocol/protocol.ts";
-import type { NamedCommand, Session } from "../../session/client.ts";
+import type { NamedCommand, NodeSession } from "../../session/client.ts";
 
 /** The error begins like that of the previous release, so that libraries keep their fallback. */
-export function checkLevel({ level, typed }: NamedCommand, { server }: Session): void {
+export function checkLevel({ level, typed }: NamedCommand, { server }: NodeSession): void {
   if (level <= FEATURE_LEVEL_MIN || level <= server.peers.featureLevel) return;
   const why = `which some nodes lack; upgrade them to kvnode ${server.version}`;
   throw refusal("upgrade_first", `unknown command '${typed}', ${why}.`);

@@ -4,7 +4,7 @@ import { invariant } from "#base/invariant.ts";
 import { wrongArity } from "../../resp/errors.ts";
 import type { Args } from "../../resp/parser.ts";
 import { array, fail, type Reply, ReplyError } from "../../resp/reply.ts";
-import type { Command, Commands, NamedCommand, Session } from "../../session/client.ts";
+import type { Command, Commands, NamedCommand, NodeSession } from "../../session/client.ts";
 import { atNode } from "../toolkit/shapes.ts";
 import { CATALOG } from "./catalog.ts";
 import { commandsAbout, type Parent } from "./command.ts";
@@ -75,7 +75,7 @@ export function commandOf(args: Args): NamedCommand {
 }
 
 /** Like `commandOf`, for what a client has sent. */
-export function commandFor(args: Args, { server }: Session): NamedCommand {
+export function commandFor(args: Args, { server }: NodeSession): NamedCommand {
   if (server.isDisabled?.(args)) throw new ReplyError(unknown(args[0] ?? "", args.slice(1)));
   return commandOf(args);
 }

@@ -10,6 +10,7 @@ import type {
   Client,
   Command,
   KeyCommand,
+  NodeSession,
   Plan,
   Session,
   ViewCommand,
@@ -26,7 +27,7 @@ export interface Part {
   replyToError?(error: unknown): Reply | Promise<Reply>;
 }
 
-export function planOf(command: KeyCommand, args: Args, session: Session): Plan {
+export function planOf(command: KeyCommand, args: Args, session: NodeSession): Plan {
   if (command.kind === "view") return planOfCall(callOf(command, args, session));
   return command.plan(args, session);
 }

@@ -1,7 +1,7 @@
 /** Imports an RDB file or append-only files: reads all records once, and again to write them. */
 import { CommandError, UsageError } from "#base/exit-code.ts";
 import { list } from "#base/words.ts";
-import { RedisFileError, type RedisRecord } from "#server/redis-files/records.ts";
+import { hasExpired, RedisFileError, type RedisRecord } from "#server/redis-files/records.ts";
 import { nameOfInput, unreadable } from "../../io/input.ts";
 import { printNote } from "../../io/output.ts";
 import type { Sources } from "../../transfer/libraries.ts";
@@ -49,7 +49,7 @@ export async function importRedisFiles(
     await importKeys({ name: { file: path }, keyCount, libraries, gone, copy }, options);
   } catch (error) {
     if (error instanceof RedisFileError) {
-      throw new UsageError(`${nameOfInput(path)} ${error.message.replace(/\.$/, "")}.`);
+      throw new UsageError(`${nameOfInput(path)} ${error.message}.`);
     }
     const { syscall, path: failed = path } = error as NodeJS.ErrnoException;
     throw syscall === undefined ? error : unreadable(failed, error);
@@ -65,6 +65,7 @@ function survey(records: Iterable<RedisRecord>) {
       const [, name = `number ${sources.size + 1}`] = LIBRARY_NAME.exec(record.source) ?? [];
       sources.set(name, Buffer.from(record.source, "latin1"));
     } else if (record.kind === "unsupported") {
+      if (hasExpired(record)) continue;
       skipped.add(Buffer.from(record.key ?? NO_KEY, "latin1"), record.reason);
     } else if (record.kind === "string" || record.isFirst) {
       databases.add(record.db);

@@ -74,10 +74,10 @@ function chooseIn(path: string): string {
   const [chosen, ...others] =
     kinds.map((it) => it.filter(isWhole)).find((it) => it.length > 0) ?? [];
   if (chosen === undefined) {
-    throw new RedisFileError("is a directory without a manifest or an RDB file; name a file.");
+    throw new RedisFileError("is a directory without a manifest or an RDB file", "name a file");
   }
   if (others.length > 0) {
-    throw new RedisFileError(`has both ${chosen} and ${others[0]}; name the one to import.`);
+    throw new RedisFileError(`has both ${chosen} and ${others[0]}`, "name the one to import");
   }
   printNote(`Reading ${chosen}.`);
   return chosen;

@@ -6,11 +6,12 @@ import { TTL_MS_MAX } from "#core/contracts/requests/transaction.ts";
 import { memberToJson, partsOf } from "#core/entries/collections/member-json.ts";
 import { formatId, idOfName } from "#core/entries/collections/stream-entry.ts";
 import type { HistoryJson, LoadedHistory } from "#core/entries/collections/stream-history.ts";
-import type {
-  LibraryRecord,
-  MembersRecord,
-  RedisRecord,
-  StringRecord,
+import {
+  hasExpired,
+  type LibraryRecord,
+  type MembersRecord,
+  type RedisRecord,
+  type StringRecord,
 } from "#server/redis-files/records.ts";
 import { printNote } from "../../io/output.ts";
 import { loadOperation, putOperation } from "../../transfer/operations.ts";
@@ -32,7 +33,9 @@ export class RecordCopier {
 
   /** Returns a key's result after its last record. */
   add(record: Exclude<RedisRecord, LibraryRecord>): Copied | Promise<Copied | undefined> {
-    if (record.kind === "unsupported") return { skipped: record.reason };
+    if (record.kind === "unsupported") {
+      return hasExpired(record) ? "gone" : { skipped: record.reason };
+    }
     return record.kind === "string" ? this.#addString(record) : this.#addPart(record);
   }
 
@@ -100,10 +103,6 @@ export class RecordCopier {
 }
 
 type Expiring = { readonly expiresAtMs?: number | undefined };
-
-function hasExpired({ expiresAtMs }: Expiring): boolean {
-  return expiresAtMs !== undefined && expiresAtMs <= Date.now();
-}
 
 /** A time that has passed meanwhile becomes the shortest TTL. */
 function ttlOf({ expiresAtMs }: Expiring) {

@@ -75,12 +75,48 @@ describe.each([
     expect(keys).toEqual({ "1:k": ["2"], "1:n": ["2"], "0:a": ["v"] });
   });
 
+  const LARGE = "x".repeat(30_001);
+  const LONG = "k".repeat(20_000);
+  const REFUSED = expect.stringMatching(/^a value is larger than [^u]*$/);
+  const EXPIRED = expect.stringMatching(/ is larger than .* until 5$/);
+  const readLimited = (bytes: string) => read(bytes, { ...options, stringBytesMax: 30_000 });
+  const baseWith = (key: string, value: string) =>
+    toRdb([{ kind: "string", db: 0, key, value, expiresAtMs: undefined }]).toString("latin1");
+
+  test.each([
+    ["the base", baseWith("k", LARGE)],
+    ["MSET", fileOf(`MSET k ${LARGE} other 1`, "DEL other")],
+    ["SETBIT", fileOf("SETBIT k 999999 1", "APPEND k x")],
+    ["HSET", fileOf("HSET k a 1", `HSET k b ${LARGE}`, "HSET k c 1")],
+  ])("refuses a large value from %s only if its key remains", async (_, start) => {
+    const after = async (...lines: Line[]) => (await readLimited(start + fileOf(...lines))).keys;
+    expect(await after("RENAME k l", "MOVE l 1")).toEqual({ "1:l": [REFUSED] });
+    expect(await after("PEXPIREAT k 5")).toEqual({ "0:k": [EXPIRED] });
+    expect(await after("UNLINK k")).toEqual({});
+    expect(await after("FLUSHDB")).toEqual({});
+    expect(await after("MSET k 1", "INCR k")).toEqual({ "0:k": ["2"] });
+    expect(await after("SET a 1", "RENAME a k")).toEqual({ "0:k": ["1"] });
+    expect(await after("SADD a 1", "ZUNIONSTORE k 1 a", "ZREM k 1", "DEL a")).toEqual({});
+    expect(await refusalOf(after("BITOP NOT a k"))).toContain("uses what kvnode can't hold");
+  });
+
+  test("does not trust the TTL of a refused key that may have been emptied", async () => {
+    const file = fileOf(`RPUSH k ${LARGE}`, "PEXPIREAT k 5", "LPOP k", "RPUSH k new");
+    expect((await readLimited(file)).keys).toEqual({ "0:k": [REFUSED] });
+  });
+
+  test("refuses a long key only if it remains", async () => {
+    const start = baseWith(LONG, "1") + fileOf(`DEL ${LONG}`, `SADD ${LONG}2 a`);
+    expect((await read(start + fileOf(`SREM ${LONG}2 a`), options)).keys).toEqual({});
+    const { keys } = await read(start + fileOf(`PEXPIREAT ${LONG}2 5`), options);
+    expect(Object.values(keys)).toEqual([[EXPIRED]]);
+  });
+
   test.each([
     ["JSON.SET k $ secret", /^has the command JSON.SET at offset 27, which kvnode lacks; let/],
     ["LPUSH a secret", /LPUSH at offset 27, which kvnode refuses \(WRONGTYPE\)/],
     ["XADD s DELREF 1-1 f secret", /XADD at offset 27, which kvnode refuses \(ERR\)/],
     ["HSETEX h secret FIELDS 1 a b", /HSETEX at offset 27, which kvnode refuses/],
-    ["SETRANGE b 99999999 secret", /SETRANGE at offset 27, which exceeds a limit.*\d+ bytes/],
     ["SWAPDB 0 16", /only databases 0 to 15/],
     ["SET secret", /SET at offset 27, which has the wrong length/],
     ["CONFIG SET requirepass secret", /CONFIG at offset 27, which kvnode can't replay/],
@@ -125,14 +161,6 @@ describe("an RDB base", () => {
     expect((await readDirectory(files)).keys).toEqual(KEYS);
     const damaged = { ...files, "base.rdb": BASE.replace("kept", "kepu") };
     expect(await refusalOf(readDirectory(damaged))).toMatch(/^has a file, base.rdb, .*checksum/);
-  });
-
-  test("may have a key that kvnode can't hold, if that is deleted and not used", async () => {
-    const options = { stringBytesMax: 4 };
-    const large = toRdb([{ ...string("k"), value: "large" } as RedisRecord]).toString("latin1");
-    expect((await read(large + fileOf("DEL k"), options)).keys).toEqual({});
-    const refusal = await refusalOf(read(large + fileOf("APPEND k x"), options));
-    expect(refusal).toContain("uses what kvnode can't hold");
   });
 });
 

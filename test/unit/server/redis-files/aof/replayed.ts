@@ -22,8 +22,8 @@ export type Options = Pick<AppendOnlyOptions, "temporaryDirectory"> & Partial<Ap
 
 export async function replayed(path: string, options: Options) {
   using state = await readAppendOnly(findAppendOnly(path), { loadsTruncated: false, ...options });
-  const { dialect, droppedBytes } = state;
-  return { dialect, droppedBytes, keys: contentsOf(state.records()) };
+  const { origin, droppedBytes } = state;
+  return { dialect: origin?.dialect, droppedBytes, keys: contentsOf(state.records()) };
 }
 
 /** By `db:key`. It leaves out when a consumer was last seen, which a replay does not keep. */
@@ -36,7 +36,7 @@ export function contentsOf(records: Iterable<RedisRecord>): Record<string, strin
     const lines = keys[name] ?? [];
     keys[name] = lines;
     if (record.kind === "library") continue;
-    if (record.kind === "unsupported") lines.push(record.reason);
+    if (record.kind === "unsupported") lines.push(record.reason + endOf(record));
     else if (record.kind === "string") lines.push(record.value + endOf(record));
     else {
       const { type, members, isLast, history } = record;

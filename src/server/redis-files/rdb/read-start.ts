@@ -1,0 +1,45 @@
+/** The start of an RDB file: its header, and the auxiliary fields that tell who wrote it. */
+import { type Origin, RedisFileError } from "../records.ts";
+import { AUXILIARY, HEADER_BYTES, headerOf, NO_RELEASE, OPCODES, VERSIONS } from "./format.ts";
+import { RdbInput } from "./input.ts";
+
+const FIELD_BYTES_MAX = 256;
+const KNOWN_FIELDS: readonly string[] = Object.values(AUXILIARY);
+
+/** Throws RedisFileError. */
+export function readOrigin(fd: number): Origin {
+  return readStart(new RdbInput(fd, 0, FIELD_BYTES_MAX)).origin;
+}
+
+/** `code` is the first byte of the record that follows. */
+export function readStart(input: RdbInput) {
+  const version = readHeader(input);
+  const fields = new Map<string, string>();
+  let code = input.byte();
+  for (; code === OPCODES.aux; code = input.byte()) {
+    const [name, value] = [input.string(FIELD_BYTES_MAX), input.string(FIELD_BYTES_MAX)];
+    if (KNOWN_FIELDS.includes(name)) fields.set(name, value);
+  }
+  // A long field is no reason to refuse the first key.
+  input.refusal = undefined;
+  // Valkey 7 and 8 write Redis's header.
+  const isValkey = version >= VERSIONS.fieldTtls.valkey || fields.has(AUXILIARY.valkey);
+  const loadedVersion = loadedVersionOf(version, fields);
+  const origin: Origin = { dialect: isValkey ? "valkey" : "redis", loadedVersion };
+  return { version, origin, code };
+}
+
+function readHeader(input: RdbInput): number {
+  const header = input.text(HEADER_BYTES);
+  const version = Number(/\d+$/.exec(header)?.[0]);
+  if (version > 0 && header === headerOf(version)) return version;
+  throw new RedisFileError("does not start like an RDB file", "use one that Redis or Valkey saved");
+}
+
+function loadedVersionOf(version: number, fields: ReadonlyMap<string, string>): number | undefined {
+  const valkey = fields.get(AUXILIARY.valkey) ?? NO_RELEASE;
+  // Valkey 9.1 changed the layout of streams, and kept the version of 9.0.
+  if (valkey.startsWith("9.0.")) return VERSIONS.valkey8;
+  if (valkey !== NO_RELEASE || fields.has(AUXILIARY.redis)) return version;
+  return Number(fields.get(AUXILIARY.loadedVersion)) || undefined;
+}

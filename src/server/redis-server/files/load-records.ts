@@ -1,0 +1,145 @@
+/** Chooses the records that a load keeps, and writes them; see ../DESIGN.md. */
+import type { TimeSlice } from "#base/scheduling/time-slice.ts";
+import type { Proposer } from "#core/contracts/interfaces/proposer.ts";
+import { overdraftOf } from "#core/replication/resources/memory.ts";
+import {
+  hasExpired,
+  type LibraryRecord,
+  type MembersRecord,
+  type RecordSteps,
+  type RedisRecord,
+  type StringRecord,
+  valueTooLarge,
+} from "../../redis-files/records.ts";
+import type { ExtensionParts } from "../../serving/extension.ts";
+import { LoadBatch } from "./load-batch.ts";
+import { noRoom, unsupported } from "./load-errors.ts";
+import { largestValueOf, memoryOf } from "./load-sizes.ts";
+
+const BATCH_BYTES = 1024 * 1024;
+/** The garbage from each of a batch's bytes. */
+const GARBAGE = 4;
+
+type KeyRecord = Exclude<RedisRecord, LibraryRecord>;
+
+export interface RecordLoadParts extends Pick<ExtensionParts, "node" | "server" | "garbage"> {
+  readonly leader: Proposer;
+  readonly slice: TimeSlice;
+  /** Whether the keys that the eviction policy allows may be dropped. */
+  readonly evicts: boolean;
+}
+
+export class RecordLoad {
+  droppedKeys = 0;
+  readonly #parts: RecordLoadParts;
+  /** With one time, each pass and each part of a key agree on whether the key has expired. */
+  readonly #startedAtMs = Date.now();
+  #batch: LoadBatch;
+  #evictableBytes = 0;
+  /** The memory of each evictable key of several parts, in the order of the records. */
+  readonly #largeKeys: number[] = [];
+
+  constructor(parts: RecordLoadParts) {
+    this.#parts = parts;
+    this.#batch = new LoadBatch(parts.leader);
+  }
+
+  /** Writes all that may not be dropped, and measures the rest. Throws RedisFileError. */
+  async writeRequired(records: RecordSteps<unknown>): Promise<void> {
+    const { server, node, slice } = this.#parts;
+    // The file of a full node, kvnode or Redis, is a little above the limit.
+    using _overdraft = node.memory.borrowOverdraft();
+    for (const record of records) {
+      if (slice.over) await slice.next();
+      if (record?.kind === "library") {
+        await server.libraries.change({ do: "load", text: record.source });
+      } else if (record !== undefined && !hasExpired(record, this.#startedAtMs)) {
+        if (this.#isEvictable(record)) this.#measure(record);
+        else this.#batch.add(this.#checked(record));
+        if (this.#batch.bytes >= BATCH_BYTES) await this.#flush();
+      }
+    }
+    await this.#flush();
+  }
+
+  /** Takes the same records again, and writes the evictable keys that fit. */
+  async writeEvictable(records: RecordSteps<unknown>): Promise<void> {
+    const {
+      node: { memory },
+      leader,
+      slice,
+    } = this.#parts;
+    const mostBytes = memory.dataLimitBytes + overdraftOf(memory.limitBytes);
+    // A cache that loses keys anyway starts within its limit.
+    const fitsWhole = leader.replica.bytes + this.#evictableBytes <= mostBytes;
+    const limitBytes = fitsWhole ? mostBytes : memory.dataLimitBytes;
+    // The sizes are estimates, and the engine must not refuse the rest of a key.
+    using _room = memory.borrowOverdraft(memory.limitBytes);
+    const largeKeys = this.#largeKeys.values();
+    let usedBytes = leader.replica.bytes;
+    let isKept = false;
+    for (const record of records) {
+      if (slice.over) await slice.next();
+      if (record === undefined || record.kind === "library") continue;
+      if (hasExpired(record, this.#startedAtMs) || !this.#isEvictable(record)) continue;
+      const bytes = this.#memoryOf(record);
+      if (record.kind !== "members" || record.isFirst) {
+        const keyBytes = isWhole(record) ? bytes : (largeKeys.next().value as number);
+        isKept = usedBytes + keyBytes <= limitBytes;
+        if (!isKept) this.droppedKeys += 1;
+      }
+      if (!isKept) continue;
+      this.#batch.add(this.#checked(record));
+      usedBytes += bytes;
+      if (this.#batch.bytes < BATCH_BYTES) continue;
+      await this.#flush();
+      usedBytes = leader.replica.bytes;
+    }
+    await this.#flush();
+  }
+
+  #isEvictable(record: KeyRecord): boolean {
+    const { evicts, node } = this.#parts;
+    // A module's data is refused, because the application needs the module too.
+    if (!evicts || (record.kind === "unsupported" && record.valueBytes === undefined)) return false;
+    const { databases, needsTtl } = node.memory.scope;
+    return databases.includes(record.db) && (!needsTtl || record.expiresAtMs !== undefined);
+  }
+
+  #measure(record: KeyRecord): void {
+    const bytes = this.#memoryOf(record);
+    if (Number.isFinite(bytes)) this.#evictableBytes += bytes;
+    if (record.kind !== "members" || isWhole(record)) return;
+    const earlierBytes = record.isFirst ? 0 : (this.#largeKeys.pop() as number);
+    this.#largeKeys.push(earlierBytes + bytes);
+  }
+
+  /** A value above the limit fits nowhere. */
+  #memoryOf(record: KeyRecord): number {
+    const { server, garbage } = this.#parts;
+    if (record.kind === "unsupported") return Number.POSITIVE_INFINITY;
+    const bytes = memoryOf(record);
+    garbage.made(bytes);
+    return largestValueOf(record) > server.maxValueBytes ? Number.POSITIVE_INFINITY : bytes;
+  }
+
+  #checked(record: KeyRecord): StringRecord | MembersRecord {
+    if (record.kind === "unsupported") throw unsupported(record);
+    const { maxValueBytes } = this.#parts.server;
+    const bytes = largestValueOf(record);
+    if (bytes <= maxValueBytes) return record;
+    throw unsupported({ ...record, ...valueTooLarge(bytes, maxValueBytes) });
+  }
+
+  async #flush(): Promise<void> {
+    const { leader, server, node, garbage } = this.#parts;
+    await this.#batch.write(server.service);
+    garbage.made(GARBAGE * this.#batch.bytes);
+    this.#batch = new LoadBatch(leader);
+    if (node.memory.roomBytes < 0) throw noRoom();
+  }
+}
+
+function isWhole(record: KeyRecord): boolean {
+  return record.kind !== "members" || (record.isFirst && record.isLast);
+}

@@ -1,0 +1,34 @@
+/** What the records of a load will take in memory, and whether their values are within limits. */
+import { hasIds, hasPositions } from "#base/collection-types.ts";
+import { isShort } from "#core/entries/collections/member-chunks.ts";
+import { ID_LENGTH, MEMBER_BYTES } from "#core/entries/collections/metadata.ts";
+import { PACKED_MAX } from "#core/entries/collections/packed-members.ts";
+import { ENTRY_BYTES, EXPIRY_INDEX_BYTES } from "#core/entries/indexed-store.ts";
+import { memberBytes, valueBytesOf } from "../../redis-files/parts.ts";
+import type { MembersRecord, StringRecord } from "../../redis-files/records.ts";
+
+/** What a member takes besides its name and value, if it shares an entry with others. */
+const SHARING_BYTES = { packed: 2, chunked: 14 };
+
+/** An estimate of the record's `Replica.bytes`. */
+export function memoryOf(record: StringRecord | MembersRecord): number {
+  const keyBytes = ENTRY_BYTES + record.key.length + (record.expiresAtMs ? EXPIRY_INDEX_BYTES : 0);
+  if (record.kind === "string") return keyBytes + record.value.length;
+  const { type, members } = record;
+  const hasChunks = hasIds(type) || hasPositions(type);
+  let [bytes, overhead] = [0, 0];
+  for (const member of members) {
+    bytes += memberBytes(member);
+    overhead += hasChunks && isShort(member.value) ? SHARING_BYTES.chunked : MEMBER_BYTES;
+    if (member.expiresAtMs !== undefined) overhead += EXPIRY_INDEX_BYTES;
+  }
+  const isPacked = !hasChunks && members.length <= PACKED_MAX.members && bytes <= PACKED_MAX.bytes;
+  return (
+    keyBytes + ID_LENGTH + bytes + (isPacked ? SHARING_BYTES.packed * members.length : overhead)
+  );
+}
+
+export function largestValueOf(record: StringRecord | MembersRecord): number {
+  if (record.kind === "string") return record.value.length;
+  return record.members.reduce((most, it) => Math.max(most, valueBytesOf(record.type, it)), 0);
+}
