@@ -5,7 +5,7 @@ debian_packages=(
   chromium curl etcd-client etcd-server faketime firefox-esr gcc iproute2 nftables openssl
   php-cli php-predis php-redis php-symfony-event-dispatcher php-symfony-redis-messenger
   php-symfony-service-contracts procps prometheus-redis-exporter python3-redis
-  redis-server ruby-activesupport ruby-redis ruby-sidekiq spin systemd zip zsh zstd
+  redis-server ruby-activesupport ruby-redis ruby-sidekiq spin systemd tini zip zsh zstd
 )
 # Only test/deploy needs these, and it is in the long tier.
 [ "${1:-}" = test:all ] || debian_packages+=(haproxy prometheus)

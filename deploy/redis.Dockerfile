@@ -15,7 +15,7 @@ FROM debian:bookworm-slim
 RUN groupadd --gid 999 redis && useradd --uid 999 --gid redis --home-dir /data redis \
   && groupadd --gid 999 --non-unique valkey \
   && useradd --uid 999 --non-unique --gid valkey --home-dir /data valkey
-RUN apt-get update && apt-get install --yes --no-install-recommends redis-tools tzdata \
+RUN apt-get update && apt-get install --yes --no-install-recommends redis-tools tini tzdata \
   && rm -rf /var/lib/apt/lists/*
 # A new volume inherits this mode, so that it works under any `user:`.
 RUN install --directory --owner redis --group redis --mode 1777 /data \
@@ -24,12 +24,16 @@ RUN install --directory --owner redis --group redis --mode 1777 /data \
   && ln -s /usr/bin/redis-cli redis-cli && ln -s /usr/bin/redis-cli valkey-cli
 COPY --from=build /build/dist/kvnode /usr/local/bin/kvnode
 COPY deploy/redis-entrypoint.sh /usr/local/bin/docker-entrypoint.sh
+COPY deploy/redis-shell.sh /usr/local/bin/redis-shell.sh
 # A checkout on Windows has neither this mode nor Unix line ends.
-RUN chmod 755 /usr/local/bin/docker-entrypoint.sh && sed -i 's/\r$//' /usr/local/bin/docker-entrypoint.sh
+RUN chmod 755 /usr/local/bin/*.sh && sed -i 's/\r$//' /usr/local/bin/*.sh \
+  && ln -sf /usr/local/bin/redis-shell.sh /bin/sh
 VOLUME /data
 WORKDIR /data
 # As in the official images, other containers may connect without a password.
 ENV KVNODE_PROTECTED_MODE=no
+# The server then refuses a service that was written for another image.
+ENV KVNODE_IN_IMAGE=1
 # The default image explains these.
 ENV BUN_CONFIG_DNS_TIME_TO_LIVE_SECONDS=0
 ENV MIMALLOC_PURGE_DELAY=1000
