@@ -37,7 +37,7 @@ type Definition = Readonly<Record<string, unknown>>;
 /** A Compose project with one service, of which only the image changes. */
 function serviceOf(
   definition: Definition,
-  check: readonly string[] = ["CMD", "redis-cli", "ping"],
+  check: readonly string[] = ["CMD-SHELL", "redis-cli ping | grep PONG"],
 ) {
   const [file, port] = [join(directory(), "compose.json"), freePort()];
   const project = `${KVNODE}-${++services}`;
@@ -171,10 +171,10 @@ const PONG = (cli: string) => ["CMD-SHELL", `[ "$$(${cli} ping)" = PONG ]`];
 const WITH_PASSWORD = PONG(`redis-cli --no-auth-warning --pass ${PASSWORD}`);
 const FROM_VARIABLE = { REDIS_PASSWORD: PASSWORD, REDISCLI_AUTH: PASSWORD };
 
-function configuration(): string {
+function configuration(target: string, mode: number): string {
   const file = join(directory(), "redis.conf");
-  writeFileSync(file, `requirepass "${PASSWORD}"\nmaxmemory 64mb\n`, { mode: 0o644 });
-  return `${file}:/etc/redis.conf:ro`;
+  writeFileSync(file, `requirepass "${PASSWORD}"\nmaxmemory 64mb\n`, { mode });
+  return `${file}:${target}:ro`;
 }
 
 /** `user` is the ID that the server must run as. */
@@ -214,7 +214,30 @@ test.each<Form>([
   ],
   [
     "a mounted file",
-    { command: "/etc/redis.conf", volumes: ["data:/data", configuration()] },
+    {
+      command: "/etc/redis.conf",
+      volumes: ["data:/data", configuration("/etc/redis.conf", 0o644)],
+    },
+    WITH_PASSWORD,
+    { user: 999, auth: true },
+  ],
+  [
+    "Redis Stack's file, which is private and read-only",
+    {
+      command: "redis-server /redis-stack.conf",
+      volumes: ["data:/data", configuration("/redis-stack.conf", 0o600)],
+      read_only: true,
+    },
+    WITH_PASSWORD,
+    { user: 999, auth: true },
+  ],
+  [
+    "Bitnami's volume and the advised command",
+    {
+      command: `--dir /bitnami/redis/data --appendonly yes --requirepass ${PASSWORD}`,
+      volumes: ["data:/bitnami/redis/data"],
+      environment: FROM_VARIABLE,
+    },
     WITH_PASSWORD,
     { user: 999, auth: true },
   ],
@@ -238,7 +261,7 @@ test.each<Form>([
     const { up, port } = serviceOf(definition, check);
     const container = await up(KVNODE);
     const processes = await run("docker", "top", container, "-eo", "pid,uid,comm");
-    expect(processes).toMatch(new RegExp(`^\\d+\\s+${user}\\s+redis-server$`, "m"));
+    expect(processes).toMatch(new RegExp(`^\\d+\\s+${user}\\s+(redis|valkey)-server$`, "m"));
     // This connection comes from another host, which protected mode would refuse.
     const client = new Bun.RedisClient(`redis://127.0.0.1:${port}`, { autoReconnect: false });
     const reply = await client.get("key").catch(() => "refused");
@@ -258,12 +281,13 @@ test(
     cleanUps.push(() => asRoot(`rm -rf /data/*; chown ${process.getuid?.()} /data`));
     await inside(await up(REDIS), "redis-cli set greeting hello");
     await compose("stop");
-    await asRoot("chown -R 1234:1234 /data");
+    await asRoot("touch other; chown -R 1234:1234 /data");
     const container = await up(KVNODE);
     expect(await inside(container, "redis-cli append greeting !")).toBe("6");
     await compose("stop");
     expect(await inspect(container, ".State.ExitCode")).toBe("0");
     expect(await asRoot("stat -c '%u %a' dump.rdb; grep -c hello! dump.rdb")).toBe("999 600\n1");
+    expect(await asRoot("stat -c %u other")).toBe("1234");
   },
   2 * MINUTES,
 );
@@ -274,6 +298,88 @@ test(
     const flags = ["--rm", "--user", "1234", "--volume", `${directory()}:/data`];
     await expect(run("docker", "run", ...flags, KVNODE)).rejects.toThrow(
       /exited with 2: .*\/data/s,
+    );
+  },
+  MINUTES,
+);
+
+const SERVER = `redis-server --appendonly yes --requirepass ${PASSWORD}`;
+
+test.each<[string, Definition]>([
+  ["sh -c", { command: ["sh", "-c", SERVER] }],
+  ["another entry point", { entrypoint: ["/bin/sh", "-ec"], command: [`cd /data && ${SERVER}`] }],
+  [
+    "several lines, as a user at a terminal",
+    {
+      command: ["/bin/sh", "-c", `echo start\nif true; then\n  ${SERVER} 2>&1\nfi\n`],
+      user: "1000",
+      cap_drop: ["ALL"],
+      read_only: true,
+      tty: true,
+    },
+  ],
+  ["a call of the entry point", { command: ["sh", "-c", `docker-entrypoint.sh ${SERVER}`] }],
+  ["bash -c", { command: ["bash", "-c", `true && ${SERVER}`] }],
+])(
+  "a stop saves behind %s, and no command line has the password",
+  async (_, definition) => {
+    const service = { ...definition, environment: FROM_VARIABLE };
+    const { up, compose } = serviceOf(service, PONG("redis-cli"));
+    const container = await up(KVNODE);
+    await inside(container, "redis-cli set greeting hello");
+    expect(await run("docker", "top", container, "-eo", "pid,args")).not.toContain(PASSWORD);
+    await compose("stop");
+    expect(await inspect(container, ".State.ExitCode")).toBe("0");
+    expect(await inside(await up(REDIS), "redis-cli get greeting")).toBe("hello");
+  },
+  2 * MINUTES,
+);
+
+test.each([
+  { command: "redis-server", path: "/data/dump.rdb" },
+  { command: "--appendonly yes", path: "/data/appendonlydir/." },
+  { command: "--dir /store --dbfilename cache.db", path: "/store/cache.db" },
+])(
+  "docker cp restores $path in a stopped container",
+  async ({ command, path }) => {
+    const volumes = ["data:/data", "/store"];
+    const { up, compose } = serviceOf({ command, volumes }, PONG("redis-cli"));
+    const backup = join(directory(), "backup");
+    const container = await up(KVNODE);
+    await inside(container, "redis-cli set greeting hello");
+    await compose("stop");
+    await run("docker", "cp", `${container}:${path}`, backup);
+    await inside(await up(KVNODE), "redis-cli set greeting mistake");
+    await compose("stop");
+    await run("docker", "cp", path.endsWith("/.") ? `${backup}/.` : backup, `${container}:${path}`);
+    expect(await inside(await up(KVNODE), "redis-cli append greeting !")).toBe("6");
+    expect(await inside(await up(REDIS), "redis-cli get greeting")).toBe("hello!");
+  },
+  2 * MINUTES,
+);
+
+test(
+  "valkey-server writes Valkey's format, and REDIS_PASSWORD alone gets a warning",
+  async () => {
+    const service = { command: "valkey-server", environment: { REDIS_PASSWORD: PASSWORD } };
+    const { up, compose } = serviceOf(service, PONG("valkey-cli"));
+    const container = await up(KVNODE);
+    await inside(container, "valkey-cli hsetex user ex 9999 fields 1 code 7; valkey-cli save");
+    expect(await inside(container, "head -c 9 dump.rdb")).toBe("VALKEY080");
+    expect(await compose("logs")).toContain("REDIS_PASSWORD has no effect");
+  },
+  MINUTES,
+);
+
+test.each([
+  { volume: "/bitnami/redis/data", advice: "--dir /bitnami/redis/data" },
+  { volume: configuration("/redis-stack.conf", 0o644), advice: "redis-server /redis-stack.conf" },
+])(
+  "a service of another image is told to use $advice",
+  async ({ volume, advice }) => {
+    const flags = ["--rm", "--volume", volume, "--entrypoint", "timeout"];
+    await expect(run("docker", "run", ...flags, KVNODE, "30", "redis-server")).rejects.toThrow(
+      new RegExp(`exited with 2: .*${advice}`),
     );
   },
   MINUTES,

@@ -3,6 +3,7 @@
  * accepts every connection and has no API to close these, so this file calls Linux's C library.
  */
 import { dlopen } from "bun:ffi";
+import { attempt } from "#base/attempt.ts";
 import { FILES_MAX, FIRST_RESERVED } from "#base/net/open-files.ts";
 
 const SHUT_RDWR = 2;
@@ -23,12 +24,15 @@ export class ReservedFiles {
 
   /** Ends the connections to this port that the previous sweep found too, and counts them. */
   sweep(port: number): number {
-    // musl also accepts this name.
-    const libc = dlopen("libc.so.6", {
-      getsockname: { args: ["i32", "ptr", "ptr"], returns: "i32" },
-      getpeername: { args: ["i32", "ptr", "ptr"], returns: "i32" },
-      shutdown: { args: ["i32", "i32"], returns: "i32" },
-    });
+    // musl also accepts this name. The call fails in a sandbox that forbids executable memory.
+    const libc = attempt(() =>
+      dlopen("libc.so.6", {
+        getsockname: { args: ["i32", "ptr", "ptr"], returns: "i32" },
+        getpeername: { args: ["i32", "ptr", "ptr"], returns: "i32" },
+        shutdown: { args: ["i32", "i32"], returns: "i32" },
+      }),
+    );
+    if (libc === undefined) return 0;
     using _ = { [Symbol.dispose]: () => libc.close() };
     const { getsockname, getpeername, shutdown } = libc.symbols;
     const name = Buffer.alloc(128);

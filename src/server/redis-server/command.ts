@@ -9,6 +9,7 @@ import { writeLine } from "#base/logging/log-output.ts";
 import { useTerms } from "#base/terms.ts";
 import { adviceForOtherData } from "../config/other-data.ts";
 import { SettingError } from "../config/setting.ts";
+import { ALLOW_COMPILER, lacksCompiler, NO_COMPILER } from "../serving/compiler.ts";
 import { startLog } from "../serving/log.ts";
 import { type RedisConfig, readConfig } from "./config/read.ts";
 import { parseArguments } from "./config/syntax.ts";
@@ -23,6 +24,7 @@ import {
   writePidFile,
 } from "./daemon.ts";
 import { serveWithFiles } from "./files/serve.ts";
+import { checkImage } from "./image.ts";
 
 const DAEMON_PID_FILE = "/var/run/redis.pid";
 /** Test libraries and scripts wait for these words in the log of Redis. */
@@ -58,7 +60,12 @@ async function serve(
   write: (line: string) => void,
 ): Promise<void> {
   const { settings, described, files } = translation;
+  if (systemdSocket(config) !== undefined && lacksCompiler()) {
+    throw new SettingError(`${NO_COMPILER}, which it needs to notify systemd: ${ALLOW_COMPILER}.`);
+  }
+  const warning = checkImage({ config, env: process.env, isOpen: settings.security.isOpen });
   const logger = startLog(translation, write);
+  if (warning) logger.warn("settings.ignored", { reason: warning });
   const usesDir = settings.dataDirectory === resolve(files.directory, DATA_FOLDER);
   const reason = usesDir && adviceForOtherData(files.directory, "redis-server");
   if (reason) logger.warn("storage.other_data", { reason });

@@ -5,6 +5,7 @@ import { createLogger, writeLine } from "#base/logging/log-output.ts";
 import { withHttps } from "#base/loopback.ts";
 import { systemClock } from "#base/scheduling/system-clock.ts";
 import { isSettingOfDetail, type ReadSettings } from "../config/read-settings.ts";
+import { ALLOW_COMPILER, lacksCompiler, NO_COMPILER } from "./compiler.ts";
 
 /** Creates the log, and writes the warnings about the settings to it. */
 export function startLog(read: ReadSettings, write = writeLine): CountingLogger {
@@ -19,5 +20,9 @@ export function startLog(read: ReadSettings, write = writeLine): CountingLogger 
   process.on("warning", (warning) => logger.warn("runtime.warning", { reason: String(warning) }));
   for (const reason of ignored) logger.warn("settings.ignored", { reason });
   if (misleading !== undefined) logger.warn("address.misleading", { reason: misleading });
+  if (lacksCompiler()) {
+    const reason = `${NO_COMPILER}, so it needs several times the CPU time: ${ALLOW_COMPILER}.`;
+    logger.warn("runtime.warning", { reason });
+  }
   return logger;
 }

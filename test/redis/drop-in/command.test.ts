@@ -18,7 +18,7 @@ import {
 } from "../../support/processes/kvnode-process.ts";
 import { hasReference, REFERENCES, type Reference } from "../../support/processes/references.ts";
 import { KVNODE_IN_SHELL, runShell } from "../../support/processes/shell.ts";
-import { has } from "../../support/runner/needs.ts";
+import { has, succeeds } from "../../support/runner/needs.ts";
 import { waitUntil } from "../../support/runner/wait-until.ts";
 import { redisNodes } from "../nodes.ts";
 import { bulk, OK, Wire } from "../wire.ts";
@@ -310,6 +310,25 @@ s.bind("${path}"); print("bound", flush=True); print(s.recv(99).decode(), end=""
   await start(line, { env: { NOTIFY_SOCKET: path } });
   expect((await systemd.finished).stdout).toBe("bound\nREADY=1\n");
 });
+
+/** Sets PR_SET_MDWE, as systemd does on Linux 6.3 and later. */
+const DENY_WRITE_EXECUTE = `import ctypes, os, sys
+assert ctypes.CDLL(None).prctl(65, 1, 0, 0, 0) == 0
+os.execvp(sys.argv[1], sys.argv[1:])`;
+
+test.if(has("python3") && succeeds("python3", "-c", DENY_WRITE_EXECUTE, "true"))(
+  "MemoryDenyWriteExecute is named in a warning, or in a refusal if systemd awaits a notification",
+  async () => {
+    const program = `python3 -c '${DENY_WRITE_EXECUTE}' ${KVNODE_IN_SHELL} redis-server`;
+    const node = await start(`--save '' --requirepass ${PASSWORD}`, {}, program);
+    expect(node.stdout()).toContain("set MemoryDenyWriteExecute=false");
+    expect(await ask(node.port, `AUTH ${PASSWORD}`, "PING")).toEqual([OK, PONG]);
+    const env = { NOTIFY_SOCKET: join(directory(), "notify") };
+    await expect(start("--supervised systemd", { env }, program)).rejects.toThrow(
+      /exited with 2.*set MemoryDenyWriteExecute=false/s,
+    );
+  },
+);
 
 test("a disabled command is unknown to clients and scripts, but still forwarded", async () => {
   const { leader, follower } = await nodes.pair({ DISABLED_COMMANDS: "incr, Config Get,debug" });

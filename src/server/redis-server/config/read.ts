@@ -16,6 +16,8 @@ export type Values = { [Name in keyof Honored]?: ReturnType<Honored[Name]> };
 export interface RedisConfig {
   /** `dir` is absolute, and the other paths are relative to it. */
   readonly values: Values & { dir: string };
+  /** The configuration files that were read. */
+  readonly paths: string[];
   readonly users: Line[];
   readonly disabledCommands: string[];
   readonly ignored: Set<string>;
@@ -66,7 +68,13 @@ class Reader {
   #previous = "";
 
   constructor(dir: string) {
-    this.#config = { values: { dir }, users: [], disabledCommands: [], ignored: new Set() };
+    this.#config = {
+      values: { dir },
+      paths: [],
+      users: [],
+      disabledCommands: [],
+      ignored: new Set(),
+    };
   }
 
   addFile(path: string): void {
@@ -74,6 +82,7 @@ class Reader {
     const real = attempt(() => realpathSync(path)) ?? path;
     if (this.#open.has(real)) throw new NotAllowed(`${path} includes itself, so remove this line`);
     this.#open.add(real);
+    this.#config.paths.push(path);
     this.add(readLines(path));
     this.#open.delete(real);
   }
