@@ -6,7 +6,6 @@
 import type { Cancel, Clock } from "#base/clock.ts";
 import { startWatchdog } from "#base/watchdog.ts";
 import type { HelloMessage } from "../contracts/protocol/messages.ts";
-import { LOADING, REFUSED } from "../contracts/protocol/protocol.ts";
 import type { Link, Network } from "./network.ts";
 
 const REDIAL_MS = 100;
@@ -62,11 +61,11 @@ export class CrashProber {
         else link.send(hello);
       },
       message() {},
-      closed: (reason) => {
+      closed: (_reason, cause) => {
         timer.cancel();
         if (!this.#dialing.delete(link) || !awaited().includes(address)) return;
         // A process that was restarted at once may need a long time to load its data.
-        const hasCrashed = reason === REFUSED || reason === LOADING;
+        const hasCrashed = cause === "refused" || cause === "loading";
         if (hasCrashed || retries > 0) this.#redial(address, retries - 1);
         if (!hasCrashed) return;
         const isNews = !this.#refusing.has(address);

@@ -1,6 +1,6 @@
 /** Dials another node and exchanges `hello`, which every kind of link starts with. */
 import type { HelloMessage, PeerMessage } from "../contracts/protocol/messages.ts";
-import type { Link, Network } from "./network.ts";
+import type { CloseCause, Link, Network } from "./network.ts";
 import type { LinkRefusals } from "./refusals.ts";
 
 /** The messages that follow the handshake. */
@@ -15,7 +15,7 @@ export interface DialEvents {
   /** See LinkEvents. */
   transferring?(readBytes?: number): void;
   /** `refusal` is set if the peer has turned the link down, and says why. */
-  closed(reason: string, refusal: string | undefined): void;
+  closed(reason: string, refusal: string | undefined, cause?: CloseCause): void;
 }
 
 export interface DialParts {
@@ -56,7 +56,7 @@ export function dialLink(
     },
     transferring: (readBytes) => events.transferring?.(readBytes),
     refused: (reason) => refusals?.note(address, reason),
-    closed: (reason) => events.closed(reason, refusal),
+    closed: (reason, cause) => events.closed(reason, refusal, cause),
   });
   return link;
 }

@@ -18,6 +18,14 @@ export interface Link {
   close(reason: string, resets?: boolean): void;
 }
 
+/**
+ * Why a dialed link has closed, where that changes what the dialer does.
+ * - `refused`: the peer's machine is up, but nothing listens on the port.
+ * - `loading`: the peer is still starting.
+ * - `peer`: the peer has closed the link, and the reason is in its words.
+ */
+export type CloseCause = "refused" | "loading" | "peer";
+
 /** A link's callbacks. None is called after `closed`. */
 export interface LinkEvents {
   message(message: PeerMessage): void;
@@ -27,7 +35,8 @@ export interface LinkEvents {
    * the size of a part that the peer has read.
    */
   transferring?(readBytes?: number): void;
-  closed(reason: string): void;
+  /** The reason is only for people. */
+  closed(reason: string, cause?: CloseCause): void;
 }
 
 export interface ConnectEvents extends LinkEvents {

@@ -6,7 +6,6 @@ import type { Logger } from "#base/logging/log.ts";
 import type { ProcessClock } from "#base/scheduling/process-clock.ts";
 import { named } from "#base/terms.ts";
 import type { HelloMessage } from "../contracts/protocol/messages.ts";
-import { REFUSED } from "../contracts/protocol/protocol.ts";
 import { dialLink } from "./handshake.ts";
 import type { Link, Network } from "./network.ts";
 import { SILENCE_MAX_MS } from "./peer-connection.ts";
@@ -203,9 +202,10 @@ export class Reachability {
         this.reached(address, answer);
       },
       message() {},
-      closed: (reason) => {
+      closed: (reason, _refusal, cause) => {
         cancelTimeout();
-        if (this.#dialing.delete(link)) failure.reason = reason;
+        // The usual advice for a refusal, to start the node, would mislead.
+        if (this.#dialing.delete(link)) failure.reason = cause === "refused" ? cause : reason;
       },
     });
     this.#dialing.add(link);
@@ -217,6 +217,5 @@ function isBlockedLeader(peer: Peer | undefined): boolean {
 }
 
 function reasonOf({ failure }: Peer): string {
-  // The usual advice, to start the node, would mislead.
-  return failure?.reason === REFUSED ? "refused" : (failure?.reason ?? "no response");
+  return failure?.reason ?? "no response";
 }

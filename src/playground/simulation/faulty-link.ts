@@ -4,7 +4,7 @@
  */
 
 import type { PeerMessage } from "#core/contracts/protocol/messages.ts";
-import type { Link, LinkEvents } from "#core/links/network.ts";
+import type { CloseCause, Link, LinkEvents } from "#core/links/network.ts";
 import { decodeFrame, type FrameEncoder } from "#server/transport/frames.ts";
 import type { ProcessGate } from "./process-gate.ts";
 
@@ -69,11 +69,11 @@ export class LinkEnd implements Link {
   }
 
   /** Marks this end as closed, without notifying the other end. */
-  gone(reason: string): void {
+  gone(reason: string, cause?: CloseCause): void {
     if (!this.closed) {
       this.closed = true;
       this.#carrier.openEnds.delete(this);
-      this.events?.closed(reason);
+      this.events?.closed(reason, cause);
     }
   }
 

@@ -102,7 +102,7 @@ export abstract class SimulatedNetwork implements Carrier {
     if (!host.gate.alive) {
       // The machine refuses the connection.
       this.clock.after(this.delayMs(host.slot, near.host.slot), () => {
-        near.host.gate.run(() => near.gone(REFUSED));
+        near.host.gate.run(() => near.gone(REFUSED, "refused"));
       });
       return;
     }

@@ -10,7 +10,7 @@ import { headerIn, requestTo, writeRequest } from "#base/net/http-connection.ts"
 import { systemClock } from "#base/scheduling/system-clock.ts";
 import { named } from "#base/terms.ts";
 import { PEER_PATH } from "#core/contracts/interfaces/forward-port.ts";
-import { LOADING } from "#core/contracts/protocol/protocol.ts";
+import type { CloseCause } from "#core/links/network.ts";
 import { SendWindow } from "./send-window.ts";
 import { FRAME_BYTES_MAX, type Socket } from "./socket.ts";
 import { FINAL, FRAGMENT_BYTES, framed, keepFrames, MASKED, OPCODE } from "./web-socket-frames.ts";
@@ -35,7 +35,7 @@ export interface WebSocketEvents {
    * May be called more than once. The reason is undefined if the connection closed before any
    * response.
    */
-  closed(reason: string | undefined): void;
+  closed(reason: string | undefined, cause?: CloseCause): void;
 }
 
 export class WebSocketClient implements Socket {
@@ -98,9 +98,9 @@ export class WebSocketClient implements Socket {
     else this.#socket.destroy();
   }
 
-  #end(reason: string | undefined): void {
+  #end(reason: string | undefined, cause?: CloseCause): void {
     this.terminate();
-    this.#events.closed(reason);
+    this.#events.closed(reason, cause);
   }
 
   #writeControl(opcode: number, payload: Uint8Array): void {
@@ -153,7 +153,7 @@ export class WebSocketClient implements Socket {
       this.readyState = WebSocket.OPEN;
       this.#events.opened();
     } else if (head.startsWith("HTTP/1.1 503")) {
-      this.#end(LOADING);
+      this.#end("it is not available yet, and may be loading its data directory", "loading");
     } else {
       const reason = head.startsWith("HTTP/1.1 401")
         ? `it requires a peer secret; give all nodes the same ${named("PEER_SECRET")}`
@@ -200,7 +200,7 @@ export class WebSocketClient implements Socket {
     } else if (first === (FINAL | OPCODE.ping) && payload.length < 126) {
       if (!this.#socket.writableNeedDrain) this.#writeControl(OPCODE.pong, payload);
     } else if (first === (FINAL | OPCODE.close)) {
-      this.#end(payload.toString("utf8", 2, 125) || "the connection was closed");
+      this.#end(payload.toString("utf8", 2, 125) || "the connection was closed", "peer");
     } else if (first === (FINAL | OPCODE.pong)) {
       this.#window.confirmed();
       this.#confirmedBytes += FRAGMENT_BYTES;

@@ -10,7 +10,7 @@ import { DialError, dialDirectly, noteDialedBy, whyClosed } from "#base/net/dial
 import { EXCUSED_MS_MAX } from "#base/scheduling/long-work.ts";
 import type { PeerMessage } from "#core/contracts/protocol/messages.ts";
 import { REFUSED } from "#core/contracts/protocol/protocol.ts";
-import type { AcceptLink, Link, LinkEvents, Network } from "#core/links/network.ts";
+import type { AcceptLink, CloseCause, Link, LinkEvents, Network } from "#core/links/network.ts";
 import { bundleFrames, unbundleFrames } from "./frame-bundle.ts";
 import { decodeFrame, FrameEncoder } from "./frames.ts";
 import type { LinkFaults } from "./link-faults.ts";
@@ -146,11 +146,11 @@ class SocketLink implements Link {
   }
 
   /** Handles a close by the peer or the network. */
-  gone(reason: string): void {
+  gone(reason: string, cause?: CloseCause): void {
     if (!this.#closed) {
       this.#closed = true;
       this.#held = undefined;
-      this.events?.closed(reason);
+      this.events?.closed(reason, cause);
     }
   }
 
@@ -190,9 +190,10 @@ export function createWebSocketNetwork(meter: LinkMeter = NO_METER, faults?: Lin
       // Links apply faults in their own sockets, so bypass the HTTP detour.
       const dial = () => dialDirectly(address, search.signal, events.advanced);
       const dialed = faults?.canDial(address, search.signal).then(dial) ?? dial();
-      const fail = (error: Error) => {
+      const fail = (error: NodeJS.ErrnoException) => {
         if (error instanceof DialError) events.refused?.(error.message);
-        link.gone(whyNoLink(error));
+        if (error.code === "ECONNREFUSED") link.gone(REFUSED, "refused");
+        else link.gone(whyNoLink(error));
       };
       dialed.then((connection) => {
         if (search.signal.aborted) {
@@ -204,9 +205,9 @@ export function createWebSocketNetwork(meter: LinkMeter = NO_METER, faults?: Lin
           refused: events.refused,
           transferring: (readBytes) => link.transferring(readBytes),
           message: (bytes) => link.received(bytes),
-          closed(reason) {
+          closed(reason, cause) {
             if (reason === undefined) void whyClosed(address, connection).then(fail);
-            else link.gone(reason);
+            else link.gone(reason, cause);
           },
         });
         link.socket = faults?.around(socket, address) ?? socket;
@@ -228,7 +229,6 @@ function searching(search: AbortController): Socket {
 
 /** The log must tell the operator whether to start a node or to fix FOLLOWERS. */
 function whyNoLink(error: NodeJS.ErrnoException): string {
-  if (error.code === "ECONNREFUSED") return REFUSED;
   if (error.code === "ENOTFOUND") return "unknown host name; check the address";
   return error instanceof DialError ? error.message : "no response";
 }

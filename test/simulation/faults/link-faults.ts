@@ -24,8 +24,9 @@ export function startLinkFaults<M extends NodeMachine>(injector: FaultInjector<M
       allMachines.map(({ slot }) => slot),
     );
     const reason = chance(random, 0.4) ? undefined : pick(random, [REFUSED, "no such address"]);
+    const cause = reason === REFUSED ? "refused" : undefined;
     trace.log(`dials fail (${reason ?? "no answer"}): ${formatRoutes(routes)}`);
-    injector.lasting(logUniform(random, 200, 8_000), network.failDials({ routes, reason }));
+    injector.lasting(logUniform(random, 200, 8_000), network.failDials({ routes, reason, cause }));
     clock.after(untilNextMs(random, 0.5), failDials);
   }
 

@@ -15,6 +15,7 @@
 
 import type { Random } from "#base/random.ts";
 import type { PeerMessage } from "#core/contracts/protocol/messages.ts";
+import type { CloseCause } from "#core/links/network.ts";
 import type { Route } from "#playground/simulation/cuts.ts";
 import type { Host, LinkEnd, Packet, Wire } from "#playground/simulation/faulty-link.ts";
 import {
@@ -82,6 +83,7 @@ interface Narrowing {
 interface DialFault {
   readonly routes: readonly Route[];
   readonly reason: string | undefined;
+  readonly cause: CloseCause | undefined;
 }
 
 export class FaultyNetwork extends SimulatedNetwork {
@@ -209,7 +211,7 @@ export class FaultyNetwork extends SimulatedNetwork {
     const fault = this.#dialFaults.values().find(({ routes }) => routes.some(isOwn));
     const reason = fault?.reason;
     if (fault === undefined) super.dialed(near, listener, opened);
-    else if (reason !== undefined) near.host.gate.run(() => near.gone(reason));
+    else if (reason !== undefined) near.host.gate.run(() => near.gone(reason, fault.cause));
   }
 
   #queueOf(wire: Wire): Queue {

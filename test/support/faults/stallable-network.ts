@@ -6,7 +6,13 @@
 
 import type { Clock } from "#base/clock.ts";
 import type { PeerMessage } from "#core/contracts/protocol/messages.ts";
-import type { AcceptLink, ConnectEvents, Link, LinkEvents } from "#core/links/network.ts";
+import type {
+  AcceptLink,
+  CloseCause,
+  ConnectEvents,
+  Link,
+  LinkEvents,
+} from "#core/links/network.ts";
 import { FrameEncoder } from "#server/transport/frames.ts";
 import type { MemoryNetwork } from "../in-process/memory-network.ts";
 
@@ -68,19 +74,19 @@ class StallableEnd implements Link, LinkEvents {
     if (!this.#over && !isHeld) this.#events.transferring?.(readBytes);
   }
 
-  closed(reason: string): void {
-    this.#pass(() => this.#end(reason));
+  closed(reason: string, cause?: CloseCause): void {
+    this.#pass(() => this.#end(reason, cause));
   }
 
   opened(open: () => void): void {
     this.#pass(open);
   }
 
-  #end(reason: string): void {
+  #end(reason: string, cause?: CloseCause): void {
     this.#over = true;
     this.#way.links.delete(this);
     this.#way.ends.delete(this);
-    this.#events.closed(reason);
+    this.#events.closed(reason, cause);
   }
 
   #pass(arrive: () => void): void {
@@ -164,7 +170,7 @@ export class StallableNetwork implements MemoryNetwork {
     end.inner = this.#inner.connect(address, {
       message: (message) => end.message(message),
       transferring: (readBytes) => end.transferring(readBytes),
-      closed: (reason) => end.closed(reason),
+      closed: (reason, cause) => end.closed(reason, cause),
       advanced: () => way.stalled || events.advanced?.(),
       opened: () => end.opened(() => events.opened(end)),
     });

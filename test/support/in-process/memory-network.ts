@@ -6,7 +6,7 @@
 import type { Clock } from "#base/clock.ts";
 import type { PeerMessage } from "#core/contracts/protocol/messages.ts";
 import { REFUSED } from "#core/contracts/protocol/protocol.ts";
-import type { AcceptLink, Link, LinkEvents, Network } from "#core/links/network.ts";
+import type { AcceptLink, CloseCause, Link, LinkEvents, Network } from "#core/links/network.ts";
 import { decodeFrame, FrameEncoder } from "#server/transport/frames.ts";
 import type { VirtualLane, VirtualLine } from "../faults/virtual-line.ts";
 
@@ -49,7 +49,7 @@ class MemoryLink implements Link {
     }
     const { other } = this;
     this.gone(reason);
-    this.#carry(0, () => other?.gone(reason));
+    this.#carry(0, () => other?.gone(reason, "peer"));
   }
 
   #carry(bytes: number, arrived: () => void): void {
@@ -66,10 +66,10 @@ class MemoryLink implements Link {
     });
   }
 
-  gone(reason: string): void {
+  gone(reason: string, cause?: CloseCause): void {
     if (!this.#closed) {
       this.#closed = true;
-      this.events?.closed(reason);
+      this.events?.closed(reason, cause);
     }
   }
 
@@ -107,7 +107,7 @@ export function createMemoryNetwork(
         }
         const accept = listeners.get(address);
         if (accept === undefined) {
-          near.gone(REFUSED);
+          near.gone(REFUSED, "refused");
           return;
         }
         const far = new MemoryLink(clock);

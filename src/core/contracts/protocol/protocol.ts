@@ -18,8 +18,6 @@ export function isOldLevel(level: number): boolean {
 
 /** Why a dialed link closes if the peer's machine is up, but nothing listens on the port. */
 export const REFUSED = "the connection was refused; start the node, or check the address";
-/** The close reason for a link to a node that is still starting. */
-export const LOADING = "it is not available yet, and may be loading its data directory";
 
 /** Whether a feature was refused because the group has not reached its level. */
 export function isUpgradeFirst(error: unknown): boolean {

@@ -69,7 +69,7 @@ describe("a follower whose disk fails", () => {
     await group.outcome(group.write("key", "2"));
     await group.clock.advance(60_000);
     const lost = reasons("warn", "follower.lost");
-    expect(new Set(lost)).toEqual(new Set(["the node follower1's disk has failed"]));
+    expect(new Set(lost)).toEqual(new Set(["follower1 says: this node's disk has failed"]));
     expect(lost.length).toBeLessThan(60);
     storages.mend("follower1");
     await group.untilHolds(() => group.synced === 2, 3_500);

@@ -1,7 +1,7 @@
 /** Which failures replace a primary before HEARTBEAT_TIMEOUT. All times are virtual. */
 import { describe, expect, spyOn, test } from "bun:test";
 import { delay } from "#base/clock.ts";
-import { LOADING, REFUSED } from "#core/contracts/protocol/protocol.ts";
+import type { CloseCause } from "#core/links/network.ts";
 import {
   MemoryPartitioned,
   type MemoryPartitionedOptions,
@@ -41,7 +41,8 @@ describe("a crashed primary", () => {
     const { cluster, primary, writeEverywhere } = await steady();
     const connect = cluster.network.connect.bind(cluster.network);
     spyOn(cluster.network, "connect").mockImplementation((address, events) => {
-      const closed = (reason: string) => events.closed(reason === REFUSED ? LOADING : reason);
+      const closed = (_reason: string, cause?: CloseCause) =>
+        events.closed("any words", cause === "refused" ? "loading" : cause);
       return connect(address, { ...events, closed });
     });
     primary.stop();

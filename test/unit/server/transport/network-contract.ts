@@ -5,7 +5,7 @@
 import { afterEach, describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import type { PeerMessage } from "#core/contracts/protocol/messages.ts";
-import type { AcceptLink, Link, LinkEvents, Network } from "#core/links/network.ts";
+import type { AcceptLink, CloseCause, Link, LinkEvents, Network } from "#core/links/network.ts";
 import { unpackedMessage } from "../../../support/checks/unpacked-message.ts";
 import { arbitraryMessage } from "../../../support/data/arbitrary-messages.ts";
 import { waitUntil } from "../../../support/runner/wait-until.ts";
@@ -27,6 +27,7 @@ export class RecordingEnd implements LinkEvents {
   opens = 0;
   readonly messages: PeerMessage[] = [];
   readonly closes: string[] = [];
+  cause: CloseCause | undefined;
   /** Whether an event arrived after `closed`. */
   eventAfterClose = false;
 
@@ -41,7 +42,8 @@ export class RecordingEnd implements LinkEvents {
     this.#afterClose();
   }
 
-  closed(reason: string): void {
+  closed(reason: string, cause?: CloseCause): void {
+    this.cause = cause;
     this.#afterClose();
     this.closes.push(reason);
   }
@@ -236,6 +238,7 @@ export function describeNetwork(name: string, open: OpenPlace): void {
       const link = place.network.connect(place.nowhere, near);
       expect(near.closes).toEqual([]);
       await wait("the link to be closed", () => near.closes.length > 0);
+      expect(near.cause).toBe("refused");
       expect(link.send(HELLO)).toBe(0);
       link.close("too late");
       await roundTrip(place, visitors);
