@@ -8,7 +8,7 @@ import type { Answer, Reply } from "../../client/exchange.ts";
 import { pathWith } from "../../client/keys.ts";
 import { Progress, printable, printJson, printLine, showKey } from "../io/output.ts";
 import { selectedDatabase } from "../nodes/database.ts";
-import { isIndeterminate } from "../nodes/errors.ts";
+import { IndeterminateError } from "../nodes/errors.ts";
 import { keyPath, type NodeClient } from "../nodes/node-client.ts";
 import { requestAtLeader } from "../nodes/reach.ts";
 import { errorOfReply } from "../nodes/replies.ts";
@@ -161,10 +161,12 @@ async function send(client: NodeClient, path: string, progress: Progress): Promi
   try {
     return await requestAtLeader(client, { method: "DELETE", path, onProgress });
   } catch (error) {
-    if (!isIndeterminate(error)) throw error;
-    const [cause] = error.message.split(";");
+    if (!(error instanceof IndeterminateError)) throw error;
     const gone = deleted === 0 ? "some keys may be" : `at least ${count(deleted, "key")} were`;
-    throw new CommandError(`${cause}; ${gone} deleted: repeat the command.`, error.exitCode);
+    throw new CommandError(
+      `${error.problem}; ${gone} deleted: repeat the command.`,
+      error.exitCode,
+    );
   } finally {
     progress.clear();
   }

@@ -5,7 +5,7 @@ import { size } from "#base/words.ts";
 import { type BackupEnd, isLibraryLine, isMemberLine, RESET } from "#core/contracts/api/backup.ts";
 import { linesOf } from "../io/input.ts";
 import { count, Progress, printable, printJson, printLine, printNote } from "../io/output.ts";
-import { isIndeterminate } from "../nodes/errors.ts";
+import { IndeterminateError, isIndeterminate } from "../nodes/errors.ts";
 import type { NodeClient } from "../nodes/node-client.ts";
 import { requestAtLeader } from "../nodes/reach.ts";
 import { errorOfReply } from "../nodes/replies.ts";
@@ -117,9 +117,9 @@ async function writeAll(client: NodeClient, source: BackupSource, end: BackupEnd
     if (!(error instanceof CommandError)) throw error;
     if (writer.written === 0 && error.exitCode !== EXIT.indeterminate) throw error;
     // Advice for a single write does not apply.
-    const [cause] = error.message.split(/; |\.$/);
+    const cause = error instanceof IndeterminateError ? `${error.problem}.` : error.message;
     throw new CommandError(
-      `The restore stopped after ${count(writer.written, "entry", "entries")} (${cause}): ` +
+      `${cause} The restore stopped after ${count(writer.written, "entry", "entries")}: ` +
         "start again with an empty store.",
       error.exitCode,
     );

@@ -7,7 +7,7 @@ import { count, duration, list } from "#base/words.ts";
 import type { MemberChange, MemberList, MemberStatus } from "#core/contracts/api/members.ts";
 import { memberCommand } from "#server/diagnosis/note.ts";
 import { printJson, printLine, printNote } from "../io/output.ts";
-import { asFailure, NeverSentError } from "../nodes/errors.ts";
+import { asFailure, NoConnectionError } from "../nodes/errors.ts";
 import { POLL_MS } from "../nodes/retry.ts";
 import type { ClientOptions } from "../options/client-options.ts";
 import { MemberClient } from "./member-client.ts";
@@ -57,10 +57,12 @@ export async function replace(node: string, url: string, options: AddOptions): P
 
 /** A single `kvnode redis-server` runs, but has no HTTP port. */
 function adviseSingleNode(error: unknown): never {
-  // The subclasses name other causes.
-  if (!(error instanceof NeverSentError) || error.constructor !== NeverSentError) throw error;
-  const advice = "If the node runs kvnode redis-server, first restart it with KVNODE_MEMBERS.";
-  throw new NeverSentError(`${error.message} ${advice}`);
+  if (!(error instanceof NoConnectionError)) throw error;
+  throw new NoConnectionError(
+    error.url,
+    "start the node, or use --node URL to select another. If the node runs kvnode redis-server, " +
+      "first restart it with KVNODE_MEMBERS",
+  );
 }
 
 /** Adds the node and waits until it has caught up. */

@@ -18,6 +18,17 @@ export class NeverSentError extends UnreachableError {
   }
 }
 
+/** Nothing accepts connections at the URL. */
+export class NoConnectionError extends NeverSentError {
+  readonly url: string;
+
+  constructor(url: string, advice = "start the node, or use --node URL to select another") {
+    const portless = new URL(url).port ? "" : " (the URL has no port; nodes use 5000 by default)";
+    super(`Can't connect to ${url}${portless}: ${advice}.`);
+    this.url = url;
+  }
+}
+
 /** The host name does not resolve here, though it may on the nodes' own network. */
 export class UnknownHostError extends NeverSentError {
   constructor(message: string) {
@@ -30,6 +41,17 @@ export class UntrustedError extends NeverSentError {
   /** `why` is a clause that completes the message. */
   constructor(why: string) {
     super(`The request was not sent because ${why}.`, why);
+  }
+}
+
+/** A write may have been applied. */
+export class IndeterminateError extends CommandError {
+  /** The start of a sentence that says what happened, for a command that has its own advice. */
+  readonly problem: string;
+
+  constructor(message: string, problem: string) {
+    super(message, EXIT.indeterminate);
+    this.problem = problem;
   }
 }
 

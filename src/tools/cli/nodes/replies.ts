@@ -1,13 +1,16 @@
 /** The one mapping from failed requests and a node's refusals to messages and exit codes. */
+
+import type { ErrorCode } from "#base/errors.ts";
 import { CommandError, EXIT } from "#base/exit-code.ts";
 import { isUnknownHost, wasNeverSent } from "#base/never-sent.ts";
-import { ForeignResponse, type Reply } from "../../client/exchange.ts";
+import { type Answer, ForeignResponse, type Reply } from "../../client/exchange.ts";
 import { isFromOlderNode, lacksDatabases, lacksFeature } from "../../client/legacy/older-nodes.ts";
 import {
   DeniedError,
   ForbiddenError,
+  IndeterminateError,
   LoadingError,
-  NeverSentError,
+  NoConnectionError,
   UnknownHostError,
   UnreachableError,
 } from "./errors.ts";
@@ -30,20 +33,15 @@ export function noReply(error: unknown, { url, timeoutMs, isWrite }: Attempt): C
       `Can't connect to ${url} (no such host): use --node URL to select another node.`,
     );
   }
-  if (wasNeverSent(error)) {
-    const portless = new URL(url).port ? "" : " (the URL has no port; nodes use 5000 by default)";
-    return new NeverSentError(
-      `Can't connect to ${url}${portless}: start the node, or use --node URL to select another.`,
-    );
-  }
+  if (wasNeverSent(error)) return new NoConnectionError(url);
   const reason =
     (error as Error).name === "TimeoutError"
       ? `did not respond within ${timeoutMs} ms`
       : "closed the connection without responding";
   if (!isWrite) return new UnreachableError(`${url} ${reason}.`, reason);
-  return new CommandError(
+  return new IndeterminateError(
     `${url} ${reason}; the write may or may not have been applied: read the key to check.`,
-    EXIT.indeterminate,
+    `${url} ${reason}`,
   );
 }
 
@@ -62,8 +60,21 @@ export function refusal({ status, body }: Reply): CommandError {
             "contains it.",
     );
   }
-  if (outcome === "indeterminate") return new CommandError(sentence, EXIT.indeterminate);
+  if (outcome === "indeterminate") return new IndeterminateError(sentence, whyUnconfirmed(body));
   return new CommandError(sentence, error === "invalid_request" ? EXIT.usage : EXIT.no);
+}
+
+const UNCONFIRMED: Readonly<Record<string, string>> = {
+  quorum_timeout: "The write was not confirmed in time",
+  quorum_unreachable: "The quorum became unreachable",
+  leader_changed: "The leader stopped or was replaced",
+  storage_failed: "The leader's disk failed",
+  forward_lost: "The write was forwarded to a node that did not respond",
+} satisfies Partial<Record<ErrorCode, string>>;
+
+function whyUnconfirmed({ error, acks, required }: Answer): string {
+  const problem = UNCONFIRMED[String(error)] ?? `The write ended with the error ${error}`;
+  return acks === undefined ? problem : `${problem} (${acks} of ${required} followers confirmed)`;
 }
 
 /**

@@ -14,7 +14,7 @@ import { TTL_MS_MAX } from "#core/contracts/requests/transaction.ts";
 import { NotAllowed, parseTimeout } from "#server/config/setting.ts";
 import type { Answer, NodeRequest } from "../../client/exchange.ts";
 import { printLine, printNote } from "../io/output.ts";
-import { isIndeterminate } from "../nodes/errors.ts";
+import { IndeterminateError } from "../nodes/errors.ts";
 import { requestAtLeader } from "../nodes/reach.ts";
 import { errorOfReply } from "../nodes/replies.ts";
 import { asOption, type ClientOptions, clientOf } from "./client-options.ts";
@@ -98,11 +98,11 @@ export async function sendWrite(
     if (!reply.ok) throw errorOfReply(reply);
     return body ?? reply.body;
   } catch (error) {
-    if (idempotencyKey === undefined || !isIndeterminate(error)) throw error;
-    const message = error.message.replace(/(, so|:) read the key[^;:]*$|\.$/, "");
+    if (idempotencyKey === undefined || !(error instanceof IndeterminateError)) throw error;
+    const doubt = `${error.problem}; the write may or may not have been applied`;
     const flag = "keyEncoding" in options ? "--key-encoding base64 " : "";
     const settle = `kvnode settle ${flag}${shellWord(key)} ${shellWord(idempotencyKey)}`;
-    throw new CommandError(`${message}: run ${settle} to find out.`, error.exitCode);
+    throw new CommandError(`${doubt}: run ${settle} to find out.`, error.exitCode);
   }
 }
 

@@ -13,6 +13,7 @@ import type { WorkerStatus } from "#core/contracts/api/status.ts";
 import { partitionIn } from "#core/contracts/protocol/placement.ts";
 import { BATCH_BYTES_MAX } from "#core/contracts/requests/transaction.ts";
 import type { Reply } from "../../client/exchange.ts";
+import { lacksFieldTtls } from "../../client/legacy/older-nodes.ts";
 import { NodeOrder } from "../../client/rounds.ts";
 import { selectedDatabase } from "../nodes/database.ts";
 import { ignoreForbidden, isIndeterminate, isUnreachable } from "../nodes/errors.ts";
@@ -247,8 +248,7 @@ export class BulkWriter {
     if (this.#dryRun && reply.status === 412) return reply;
     const refusal = errorOfReply(reply);
     if (reply.status === 413) throw new TooLargeError(refusal, reply.body.maxValueBytes);
-    // This is how an older node refuses a field with a TTL.
-    if (refusal.message.includes('must look like {"field": "name", "value": "text"}')) {
+    if (lacksFieldTtls(reply.body)) {
       throw new CommandError("Hash fields with a TTL need 0.6 or later on every node.");
     }
     const mayRetry = reply.status === 503 || (reply.status === 504 && refusal.exitCode === EXIT.no);

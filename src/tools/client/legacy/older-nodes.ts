@@ -20,6 +20,11 @@ export function lacksFeature({ error, key, message }: Answer): boolean {
   return error === "method_not_allowed" || (error === "not_found" && key === undefined);
 }
 
+/** Whether this is how a node before 0.6 rejects a hash field with a TTL. */
+export function lacksFieldTtls({ message }: Answer): boolean {
+  return String(message).includes('must look like {"field": "name", "value": "text"}');
+}
+
 /** Returns a better error if `node` refused the request for `path` because it is too old. */
 export async function explainRefusal(
   thrown: KvnodeError,
