@@ -38,7 +38,9 @@ const SUSPICIOUS_ON_POSIX: typeof SUSPICIOUS = [
   ],
 ];
 
-const NO_DIRECTORY = /^(none|null|nil|undefined|true|false|memory|:memory:)$/i;
+/** How people say that they want no path. The help shows defaults such as `none: in memory`. */
+const NO_PATH = /^(none(: .*)?|null|nil|undefined|false)$/i;
+const NO_DIRECTORY = /^(true|memory|:memory:)$/i;
 
 /** Returns the absolute path. Whether the directory is usable is checked when it is opened. */
 export function parseDirectory(text: string, env: Environment): string {
@@ -47,7 +49,7 @@ export function parseDirectory(text: string, env: Environment): string {
   if (text !== "" && isDirectory(text)) return resolve(text);
   const path = expand(unquote(text), env);
   if (path === "") throw new NotAllowed("it is empty: give it a value or leave it unset");
-  if (NO_DIRECTORY.test(path)) {
+  if (NO_PATH.test(path) || NO_DIRECTORY.test(path)) {
     throw new NotAllowed(
       "it would create a directory with that name: leave it unset, or write " +
         `${resolve(path)} if you want that directory`,
@@ -113,6 +115,10 @@ export function parseSecrets(text: string): readonly string[] {
 /** Returns the absolute path. Whether the file is usable is checked when it is read. */
 export function parseFile(text: string, env: Environment): string {
   const path = expand(unquote(text), env);
+  // This is refused rather than taken as unset, because these files are what protects a node.
+  if (NO_PATH.test(path) && !existsSync(path)) {
+    throw new NotAllowed("expected the path of a file: to use no file, leave it unset");
+  }
   if (path.includes("://")) throw new NotAllowed("expected the path of a file, not a URL");
   // Detects file contents: PEM, base64-encoded PEM, a token, or a line of the tokens file.
   if (path === "" || /\p{Cc}|-----BEGIN|^LS0tLS1CRUdJT|^kvn_[\w-]{43}$| sha256:/u.test(path)) {
@@ -124,9 +130,10 @@ export function parseFile(text: string, env: Environment): string {
 /** The room in a socket's address. The runtime can bind a longer path, but clients can't use it. */
 const SOCKET_PATH_BYTES_MAX = process.platform === "linux" ? 107 : 103;
 
-/** Returns the absolute path, or undefined for an empty one. */
+/** Returns the absolute path, or undefined for an empty one or `none`. */
 export function parseSocketPath(text: string, env: Environment): string | undefined {
-  if (unquote(text) === "") return undefined;
+  const path = expand(unquote(text), env);
+  if (path === "" || NO_PATH.test(path)) return undefined;
   return checkSocketPath(refuseStrayText(parseFile(text, env)));
 }
 

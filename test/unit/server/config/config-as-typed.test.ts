@@ -8,6 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { readSettings } from "#server/config/read-settings.ts";
 import type { SettingName } from "#server/config/table.ts";
+import { SETTINGS, settingNames } from "#server/config/table.ts";
 import { refusalOf, type Texts } from "./refusal.ts";
 
 const FIVE = "f1:1,f2:1,f3:1,f4:1,f5:1";
@@ -221,5 +222,18 @@ describe("an ADDRESS that other nodes can't use", () => {
     expect(misleading({ FOLLOWERS: "localhost:5001,127.0.0.1:5002,[::1]:5003" })).toBeUndefined();
     expect(misleading({ FOLLOWERS: "f1:5000", ADDRESS: "leader:5000" })).toBeUndefined();
     expect(misleading({ ROLE: "follower" })).toBeUndefined();
+  });
+});
+
+describe.each(["none", '"None"', "null", "none: in memory"])("%s as a path", (word) => {
+  const paths = settingNames().filter((name) => /file|directory/.test(SETTINGS[name].placeholder));
+
+  test.each(paths.filter((name) => name !== "REDIS_SOCKET"))("is refused for %s", (name) => {
+    expect(() => readSettings({ env: { [name]: word } })).toThrow("leave it unset");
+  });
+
+  test("opens no socket", () => {
+    const { settings } = readSettings({ env: { REDIS_SOCKET: word } });
+    expect(settings).toMatchObject({ redisSocket: undefined });
   });
 });
