@@ -4,6 +4,7 @@
  */
 import { writeSync } from "node:fs";
 import picocolors from "picocolors";
+import { withHttps } from "../loopback.ts";
 import type { LogFields, Logger } from "./log.ts";
 
 /** Keyed by LOG_LEVEL. The numbers match pino and bunyan, so their tools work. */
@@ -19,6 +20,8 @@ export interface LoggerOptions {
   readonly logFormat: "pretty" | "json";
   /** Selects fields that the pretty format shows only at `debug` level. JSON always has them. */
   readonly isDetail?: (field: string) => boolean;
+  /** Whether to show the addresses of nodes with https. Internally, they always have http. */
+  readonly hasTls?: boolean;
 }
 
 interface Event {
@@ -29,7 +32,7 @@ interface Event {
 
 /** Creates a logger that writes events at or above the configured level. */
 export function createLogger(options: LoggerOptions, write = writeLine): Logger {
-  const { nodeId, logLevel, logFormat, isDetail = () => false } = options;
+  const { nodeId, logLevel, logFormat, hasTls, isDetail = () => false } = options;
   const least = logLevel in LEVELS ? LEVELS[logLevel as Level] : Number.POSITIVE_INFINITY;
   const hides = logLevel === "debug" ? () => false : isDetail;
   const colors = picocolors.createColors(Boolean(process.stdout.isTTY) && !process.env.NO_COLOR);
@@ -39,10 +42,21 @@ export function createLogger(options: LoggerOptions, write = writeLine): Logger 
     return (event: string, fields: LogFields = {}) => {
       const isAudit = event === "audit" && logLevel in LEVELS;
       if (!isShown && !isAudit) return;
-      write(toLine({ level, event, fields }));
+      write(toLine({ level, event, fields: hasTls ? showHttps(fields) : fields }));
     };
   };
   return { debug: at("debug"), info: at("info"), warn: at("warn"), error: at("error") };
+}
+
+/** These fields quote what a client has sent, so a URL in them is not the address of a node. */
+const CLIENT_DATA = new Set(["key", "text", "what", "asked"]);
+
+function showHttps(fields: LogFields): LogFields {
+  const shown = Object.entries(fields).map(([field, value]) => {
+    const isKept = value === undefined || CLIENT_DATA.has(field);
+    return [field, isKept ? value : JSON.parse(withHttps(JSON.stringify(value)))];
+  });
+  return Object.fromEntries(shown);
 }
 
 function toJson(node: string): (event: Event) => string {

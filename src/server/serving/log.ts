@@ -2,7 +2,6 @@
 
 import { type CountingLogger, countingLogger } from "#base/logging/log.ts";
 import { createLogger, writeLine } from "#base/logging/log-output.ts";
-import { withHttps } from "#base/loopback.ts";
 import { systemClock } from "#base/scheduling/system-clock.ts";
 import { isSettingOfDetail, type ReadSettings } from "../config/read-settings.ts";
 import { ALLOW_COMPILER, lacksCompiler, NO_COMPILER } from "./compiler.ts";
@@ -11,8 +10,8 @@ import { ALLOW_COMPILER, lacksCompiler, NO_COMPILER } from "./compiler.ts";
 export function startLog(read: ReadSettings, write = writeLine): CountingLogger {
   const { settings, ignored, misleading } = read;
   const hasTls = settings.security.tls.TLS_CERT !== undefined;
-  const options = { ...settings, isDetail: isSettingOfDetail };
-  const lines = createLogger(options, (line) => write(hasTls ? withHttps(line) : line));
+  const options = { ...settings, isDetail: isSettingOfDetail, hasTls };
+  const lines = createLogger(options, write);
   const logger = countingLogger(lines, systemClock);
   process.on("exit", logger.flush);
   // The runtime's own listener prints plain text, which would break a log of JSON lines.

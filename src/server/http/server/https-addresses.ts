@@ -32,7 +32,10 @@ async function rewritten(answer: Response): Promise<Response> {
   const { status, headers } = answer;
   const text = await answer.text();
   if (!text.startsWith("{")) return new Response(withHttps(text), { status, headers });
-  const members = [...memberTexts(text)].map(([name, member]) => {
+  const fields = memberTexts(text);
+  // This error names no node, and may quote a token's prefix.
+  if (fields.get("error") === '"forbidden"') return new Response(text, { status, headers });
+  const members = [...fields].map(([name, member]) => {
     return `${JSON.stringify(name)}:${DATA.has(name) ? member : withHttps(member)}`;
   });
   return new Response(`{${members.join(",")}}`, { status, headers });
