@@ -38,12 +38,20 @@ const PROCESS_CLOCK_IN = [
 const READS_MESSAGE =
   /\.message\??\.(startsWith|endsWith|includes|match)\(|\.(test|exec)\([\w.]+\.message\)/;
 
-/** Where a node's code may do so. */
+/** Code that edits one. It may only drop a Redis error's code, or mend the final period. */
+const EDITS_MESSAGE = /\.message( \+?= |\.split\(|\.replace(All)?\((?!\/(\^ERR |\\\.\??\$\/)))/;
+
+/** Where code may do either. */
 const READS_MESSAGE_IN = [
   // The errors are etcd's.
   "src/core/storage/etcd/",
   // The first word of a Redis error is its code.
   "src/server/redis/dispatch/dispatch.ts",
+  // The errors are those of the runtime, of the parser of options, and of a real Redis.
+  "src/base/json-text.ts",
+  "src/tools/cli/program.ts",
+  "src/tools/cli/import/redis/",
+  "src/tools/cli/import/follow/",
 ];
 
 /** Any wall clock but that of a view, which only the leader has. */
@@ -94,7 +102,8 @@ describe("project conventions", () => {
   });
 
   test("an error is recognized by its code or another field, never by its message", () => {
-    const files = nodeFilesOutside(READS_MESSAGE_IN);
+    const files = filesIn("src").filter((it) => !READS_MESSAGE_IN.some((at) => it.startsWith(at)));
+    expect(linesWhere(files, (line) => EDITS_MESSAGE.test(line), false)).toEqual([]);
     expect(linesWhere(files, (line) => READS_MESSAGE.test(line), false)).toEqual([]);
   });
 
