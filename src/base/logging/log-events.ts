@@ -61,6 +61,8 @@ const OF_NODES_AND_WORKERS = [
   "redis.files_saved",
   "redis.files_unsaved",
   "redis.data_replaced",
+  "redis.data_mismatched",
+  "redis.writes_kept",
   "storage.slow",
   "storage.fast",
   "node.warming",

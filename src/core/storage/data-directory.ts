@@ -32,20 +32,6 @@ export const SNAPSHOT_PREFIX = "kvnode.snapshot-";
 const SNAPSHOT_NAME = /^kvnode\.snapshot-(image-)?[1-9]\d*$/;
 const OWN_NAME = /^kvnode\.((db(\.new)?|lock)(-wal|-shm|-journal)?|log-[01]|image)$/;
 
-/** Empty files by which `kvnode redis-server` vouches for the data; see its DESIGN.md. */
-export const MARKS = { loading: "kvnode.loading", rdb: "kvnode.in-rdb", aof: "kvnode.in-aof" };
-
-/** Must precede any write that the marks do not account for. Throws StorageError. */
-export function removeMarks(directory: string, isSynced = true): void {
-  const remove = () => {
-    const paths = Object.values(MARKS).map((name) => join(directory, name));
-    const found = paths.filter(existsSync);
-    for (const path of found) rmSync(path);
-    if (found.length > 0 || !isSynced) syncDirectory(directory);
-  };
-  withAdvice(remove, { directory, what: `A file in ${directory} can't be removed` });
-}
-
 export function snapshotsIn(directory: string): string[] {
   const names = attempt(() => readdirSync(directory)) ?? [];
   return names.flatMap((name) => (SNAPSHOT_NAME.test(name) ? join(directory, name) : []));

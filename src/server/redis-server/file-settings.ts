@@ -6,6 +6,15 @@ export interface SaveRule {
   readonly changes: number;
 }
 
+export const DEFAULT_SAVE_RULES: readonly SaveRule[] = [
+  { seconds: 3_600, changes: 1 },
+  { seconds: 300, changes: 100 },
+  { seconds: 60, changes: 10_000 },
+];
+
+/** The options of SHUTDOWN that decide about the RDB file. */
+export type StopMode = "save" | "nosave" | "default";
+
 export interface FileSettings {
   /** `dir`, as an absolute path. */
   readonly directory: string;
@@ -18,6 +27,12 @@ export interface FileSettings {
   readonly loadsTruncated: boolean;
   /** Whether the operator has limited the memory. Otherwise Redis would evict no key. */
   readonly hasMaxMemory?: boolean;
+  /** `shutdown-on-sigterm` and `shutdown-on-sigint`. */
+  readonly stopModes: Readonly<Partial<Record<NodeJS.Signals, StopMode>>>;
+}
+
+export function stopModeOf(options: readonly string[] = []): StopMode {
+  return options.find((option) => option === "save" || option === "nosave") ?? "default";
 }
 
 /** Whether Redis would store anything by itself. */

@@ -4,12 +4,13 @@ import type { YoungGarbage } from "#base/memory/young-garbage.ts";
 import type { Interpreter } from "#core/engine/view.ts";
 import type { AcceptLink } from "#core/links/network.ts";
 import type { Node } from "#core/replication/node/node.ts";
-import { removeMarks } from "#core/storage/data-directory.ts";
 import type { RedisParts } from "../redis/session/parts.ts";
 import type { NodeStorage } from "./load-storage.ts";
+import { removeMarks } from "./marks.ts";
 import type { ProcessParts } from "./process.ts";
 
-export interface Extension extends Pick<Interpreter, "wrote">, Pick<RedisParts, "persistence"> {
+export interface Extension extends Pick<Interpreter, "wrote"> {
+  readonly redis?: Pick<RedisParts, "persistence" | "flushedAll">;
   wrap?(storage: NodeStorage): NodeStorage;
   /** See MembershipCheckParts. */
   readonly unloadedData?: () => string | undefined;

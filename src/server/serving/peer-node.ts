@@ -191,7 +191,7 @@ async function startNode<S extends PeerSettings>(
     startServing(served, true);
     await startExtension(extension, host, { ...process, node, server, garbage });
   }
-  const redis = openRedis({ ...redisParts, persistence: extension?.persistence });
+  const redis = openRedis({ ...redisParts, ...extension?.redis });
   if (redis !== undefined) {
     closeLast(redis);
     watchGroup(node, server);

@@ -11,13 +11,6 @@ import { FAST_ROOT, temporaryDirectories } from "../../support/runner/temporary-
 
 const newDirectory = temporaryDirectories(FAST_ROOT);
 const keysIn = (...path: string[]) => readRdbFile(join(...path)).records.length;
-/** The client would reconnect, and send the command again. */
-const shutDown = (port: number, ...options: string[]) =>
-  Bun.connect({
-    hostname: HOST,
-    port,
-    socket: { open: (socket) => void socket.write(`SHUTDOWN ${options.join(" ")}\r\n`), data() {} },
-  });
 
 test("a rule counts the writes of both ports, and INFO describes its save", async () => {
   const [directory, port] = [newDirectory(), freePort()];
@@ -46,10 +39,9 @@ test("SHUTDOWN NOSAVE writes only the append-only files, which Redis would have 
   await expect(runCommands(node.port, [["EVAL", "redis.call('SAVE')", 0]])).rejects.toThrow(
     "script",
   );
-  await shutDown(node.port, "NOSAVE");
-  expect((await node.finished).code).toBe(0);
+  expect((await node.shutDown("NOSAVE")).code).toBe(0);
   expect(existsSync(join(directory, "dump.rdb"))).toBeFalse();
-  expect(keysIn(directory, "appendonlydir", "appendonly.aof.1.base.rdb")).toBe(1);
+  expect(keysIn(directory, "appendonlydir", "appendonly.aof.2.base.rdb")).toBe(1);
 });
 
 test("only an administrator may save or stop the node", async () => {

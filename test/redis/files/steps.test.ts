@@ -1,61 +1,36 @@
 /** Loads and saves of a node in this process, so that a test can act between any two steps. */
 import { afterEach, expect, mock, spyOn, test } from "bun:test";
 import { once } from "node:events";
-import { cpSync, readdirSync, writeFileSync } from "node:fs";
+import { cpSync, readdirSync } from "node:fs";
 import { basename, join, relative } from "node:path";
-import { countingLogger, silentLogger } from "#base/logging/log.ts";
 import { randomBelow } from "#base/random.ts";
 import { systemClock } from "#base/scheduling/system-clock.ts";
 import type { TimeSlice } from "#base/scheduling/time-slice.ts";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 import { findAppendOnly } from "#server/redis-files/aof/find.ts";
-import { readConfig } from "#server/redis-server/config/read.ts";
-import { parseArguments } from "#server/redis-server/config/syntax.ts";
-import { translate } from "#server/redis-server/config/translate.ts";
 import { disk } from "#server/redis-server/files/disk.ts";
 import { LoadBatch } from "#server/redis-server/files/load-batch.ts";
-import { serveWithFiles } from "#server/redis-server/files/serve.ts";
-import { readRdbFile, toRdb } from "../../support/data/rdb-files.ts";
+import { readRdbFile } from "../../support/data/rdb-files.ts";
 import { dumpServer, runCommands } from "../../support/data/redis-dataset.ts";
 import { foldersIn, redisFilesIn } from "../../support/processes/beside-files.ts";
-import { freePort, HOST } from "../../support/processes/free-port.ts";
+import { HOST } from "../../support/processes/free-port.ts";
 import { SEED } from "../../support/runner/seed.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../support/runner/temporary-directory.ts";
 import { waitUntil } from "../../support/runner/wait-until.ts";
+import { launch, putRdb, start } from "./in-process.ts";
 
 const newDirectory = temporaryDirectories(FAST_ROOT);
 const APPEND_ONLY = ["--appendonly", "yes"];
 
 afterEach(() => void mock.restore());
 
-function launch(directory: string, flags: string[] = []) {
-  const port = freePort();
-  const args = ["--bind", HOST, "--port", `${port}`, "--dir", directory, ...flags];
-  const translation = translate(readConfig(parseArguments(args), undefined), {});
-  const [started, stops] = [Promise.withResolvers<unknown>(), Promise.withResolvers<void>()];
-  const embedder = { started: started.resolve, stops: stops.promise };
-  const logger = countingLogger(silentLogger, systemClock);
-  const input = { ...translation, configured: translation.settings, logger, embedder };
-  const ended = serveWithFiles(input, translation.files, translation);
-  const stop = () => Promise.try(stops.resolve).then(() => ended);
-  const ask = async (command: string) => (await runCommands(port, [command.split(" ")]))[0];
-  const ready = Promise.race([started.promise, ended]);
-  return { port, ask, stop, ready, [Symbol.asyncDispose]: stop };
-}
-
-async function start(directory: string, flags?: string[]) {
-  const node = launch(directory, flags);
-  await node.ready;
-  return node;
-}
-
 /** Records the steps from now on, and what a crash before each change would leave. */
 function observe(directory: string) {
   const [steps, crashes] = [[] as string[], [] as string[]];
   for (const name of Object.keys(disk) as (keyof typeof disk)[]) {
-    const run = disk[name] as (...args: string[]) => never;
-    spyOn(disk, name).mockImplementation((...args: string[]) => {
-      const path = (name === "rename" ? args[1] : args[0]) as string;
+    const run = disk[name] as (...args: unknown[]) => never;
+    spyOn(disk, name).mockImplementation((...args: unknown[]) => {
+      const path = String(name === "rename" ? args[1] : args[0]);
       steps.push(`${name} ${relative(directory, path).replace("temp-kvnode-draft-", "~") || "."}`);
       if (name !== "sync") crashes.push(copyOf(directory));
       return run(...args);
@@ -68,11 +43,6 @@ function copyOf(directory: string): string {
   const copy = newDirectory();
   cpSync(directory, copy, { recursive: true });
   return copy;
-}
-
-function putRdb(directory: string, keys: readonly string[]): void {
-  const common = { kind: "string", db: 0, expiresAtMs: undefined, value: "1" } as const;
-  writeFileSync(join(directory, "dump.rdb"), toRdb(keys.map((key) => ({ ...common, key }))));
 }
 
 const keysIn = (path: string) => readRdbFile(path).records.length;
@@ -113,15 +83,15 @@ test("a save that is killed at any step leaves whole files, and loses no write",
       step.replace(/ .*\/|\bappendonly\.aof\./g, (it) => (it[0] === " " ? " " : "")),
     ),
   ).toEqual([
-    ...["sync ~dump.rdb", "sync ~2.base.rdb", "sync ~2.incr.aof", "sync ~manifest"],
+    ...["sync ~dump.rdb", "sync ~3.base.rdb", "sync ~3.incr.aof", "sync ~manifest"],
     ...ledger,
-    ...["rename dump.rdb", "rename 2.base.rdb", "rename 2.incr.aof", "sync appendonlydir"],
+    ...["rename dump.rdb", "rename 3.base.rdb", "rename 3.incr.aof", "sync appendonlydir"],
     ...[
       "rename manifest",
       "sync appendonlydir",
       "sync .",
-      "remove 1.base.rdb",
-      "remove 1.incr.aof",
+      "remove 2.base.rdb",
+      "remove 2.incr.aof",
     ],
     ...ledger,
     ...["mark kvnode.in-rdb", "mark kvnode.in-aof", "sync kvnode-data"],
@@ -278,4 +248,14 @@ test("a full node names the limit as its configuration does", async () => {
   await using node = await start(newDirectory(), ["--maxmemory", "4mb"]);
   const filled = writePages(node.port, "page", 600);
   await expect(filled).rejects.toThrow(/OOM .* its maxmemory of 4MiB; .* raise maxmemory\.$/);
+});
+
+test("the default save rules apply to append-only files without any save rule", async () => {
+  const directory = newDirectory();
+  await using node = await start(directory, [...APPEND_ONLY, "--save", ""]);
+  await node.ask("SET a 1");
+  spyOn(Date, "now").mockReturnValue(Date.now() + 3_600_000);
+  await waitUntil(async () => `${await node.ask("INFO persistence")}`.includes("aof_rewrites:2"));
+  expect(keysIn(findAppendOnly(join(directory, "appendonlydir")).paths[0] ?? "")).toBe(1);
+  expect(readdirSync(directory)).not.toContain("dump.rdb");
 });

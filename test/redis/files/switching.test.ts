@@ -1,14 +1,16 @@
 /** Each order in which Redis and `kvnode redis-server` can use one directory. */
 import { describe, expect, test } from "bun:test";
-import { appendFileSync, copyFileSync, readFileSync, renameSync, writeFileSync } from "node:fs";
+import { appendFileSync, copyFileSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { toRdb } from "../../support/data/rdb-files.ts";
 import { dumpServer, fillServer } from "../../support/data/redis-dataset.ts";
 import { canMount, mountReadOnly, type SmallDisk } from "../../support/faults/small-disk.ts";
 import {
+  choicesIn,
   foldersIn,
-  launch,
   redisFilesIn,
+  refusalOf,
+  runShell,
   start,
   visit,
 } from "../../support/processes/beside-files.ts";
@@ -34,13 +36,6 @@ function withStrings(count: number, value: string): string {
   const records = Array.from({ length: count }, (_, at) => ({ ...common, key: `key${at}` }));
   writeFileSync(join(directory, "dump.rdb"), toRdb(records));
   return directory;
-}
-
-async function refusalOf(directory: string, flags: string[] = [], env = {}): Promise<string> {
-  const before = redisFilesIn(directory);
-  const { code, stderr } = await launch(directory, flags, { env }).finished;
-  expect([code, redisFilesIn(directory)]).toEqual([2, before]);
-  return stderr;
 }
 
 const SERVERS = [
@@ -84,22 +79,21 @@ for (const trip of byTier({ all: SOME_TRIPS, long: ROUND_TRIPS })) {
 }
 
 describe.if(has("redis-server"))("one directory", () => {
-  for (const flags of [[], APPEND_ONLY]) {
-    test(`neither side's writes are dropped in silence (${flags.join(" ")})`, async () => {
-      const directory = newDirectory();
-      const redis = { ...REDIS, flags };
-      await visit(directory, ["SET a 1"], { flags });
-      expect(await visit(directory, ["GET a", "SET b 2"], redis)).toEqual(["1", "OK"]);
-      await visit(directory, ["SET c 3"], { flags, ...CRASH });
-      expect(foldersIn(directory, "kvnode-data-")).toHaveLength(1);
-      expect(await visit(directory, [MGET, "DEL a"], redis)).toEqual([["1", "2", null], 1]);
-      const refusal = await refusalOf(directory, flags);
-      const [, theirs = ""] = /To keep kvnode's data, move (\S+) away; to load/.exec(refusal) ?? [];
-      renameSync(theirs, `${theirs}.moved`);
-      expect(await visit(directory, [MGET], { flags })).toEqual([["1", "2", "3"]]);
-      expect(await visit(directory, [MGET], redis)).toEqual([["1", "2", "3"]]);
-    });
-  }
+  test("neither side's writes are dropped in silence", async () => {
+    const directory = newDirectory();
+    await visit(directory, ["SET a 1"]);
+    expect(await visit(directory, ["GET a", "SET b 2"], REDIS)).toEqual(["1", "OK"]);
+    await visit(directory, ["SET c 3"], CRASH);
+    expect(foldersIn(directory, "kvnode-data-")).toHaveLength(1);
+    expect(await visit(directory, [MGET, "DEL a"], REDIS)).toEqual([["1", "2", null], 1]);
+    runShell(choicesIn(await refusalOf(directory)).keep);
+    // That choice was made before Redis wrote again.
+    await visit(directory, ["DEL b"], REDIS);
+    runShell(choicesIn(await refusalOf(directory)).keep);
+    expect(await visit(directory, [MGET])).toEqual([["1", "2", "3"]]);
+    expect(await visit(directory, [MGET], REDIS)).toEqual([["1", "2", "3"]]);
+    expect(foldersIn(join(directory, "kvnode-data"), "kvnode.keep")).toEqual([]);
+  });
 
   test("expiry is no change, so a crash after a save lets Redis go on", async () => {
     const directory = newDirectory();
@@ -122,20 +116,21 @@ describe.if(has("redis-server"))("one directory", () => {
     copyFileSync(path, backup);
     await node.stop();
     writeFileSync(path, readFileSync(backup).subarray(0, -3));
-    expect(await refusalOf(directory)).toContain(path);
-    renameSync(path, `${path}.damaged`);
+    const refusal = await refusalOf(directory);
+    expect(refusal).toContain(path);
+    runShell(choicesIn(refusal).keep);
     expect(await visit(directory, [MGET])).toEqual([["1", "2", null]]);
     copyFileSync(backup, path);
     expect(await visit(directory, [MGET])).toEqual([["1", null, null]]);
   });
 
-  test("appendonly ignores an RDB file as Redis does, and preserves it once", async () => {
+  test("a first start with appendonly loads a lone RDB file, and preserves it once", async () => {
     const directory = withStrings(1, "old");
     const originals = redisFilesIn(directory);
     await using node = await start(directory, APPEND_ONLY);
-    expect(await node.ask("DBSIZE")).toBe(0);
-    const { stdout } = await node.stop();
-    expect(stdout).toContain("redis.files_unused");
+    expect(await node.ask("DBSIZE")).toBe(1);
+    const { stdout } = await node.stop("SIGKILL");
+    expect(await visit(directory, ["DBSIZE"], { ...REDIS, flags: APPEND_ONLY })).toEqual([1]);
     expect(stdout).not.toContain("redis.files_ignored");
     expect(foldersIn(directory, "kvnode-originals").map(redisFilesIn)).toEqual([originals]);
   });

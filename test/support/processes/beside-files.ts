@@ -1,4 +1,6 @@
 /** `kvnode redis-server` on a directory that real Redis servers use too. */
+import { expect } from "bun:test";
+import { execSync } from "node:child_process";
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { runCommands } from "../data/redis-dataset.ts";
@@ -9,6 +11,8 @@ export interface Server extends KvnodeProcess, AsyncDisposable {
   readonly port: number;
   /** Splits the command at spaces. Rejects for an error reply. */
   ask(command: string): Promise<unknown>;
+  /** Sends SHUTDOWN, and resolves when the process has ended. */
+  shutDown(options?: string): KvnodeProcess["finished"];
   /** A field of INFO persistence. */
   info(field: string): Promise<string | undefined>;
 }
@@ -35,9 +39,19 @@ export function launch(
     ...server,
     port,
     ask,
+    async shutDown(options = "") {
+      await sendShutdown(port, options);
+      return await server.finished;
+    },
     info: async (field) => `${await ask("INFO persistence")}`.match(`${field}:(.*)\r`)?.[1],
     [Symbol.asyncDispose]: async () => void (await server.stop("SIGKILL")),
   };
+}
+
+/** An ordinary client would reconnect, and send the command again. */
+export async function sendShutdown(port: number, options: string): Promise<void> {
+  const socket = await Bun.connect({ hostname: HOST, port, socket: { data() {} } });
+  socket.write(`SHUTDOWN ${options}\r\n`);
 }
 
 export async function start(...args: Parameters<typeof launch>): Promise<Server> {
@@ -58,6 +72,26 @@ export async function visit(
   const { code, stderr } = await server.stop(options.signal);
   if (options.signal === undefined && code !== 0) throw new Error(`exit ${code}: ${stderr}`);
   return replies;
+}
+
+/** The shell commands that a message offers for keeping kvnode's data, and for Redis's files. */
+export function choicesIn(message: string) {
+  const commands = [...message.matchAll(/run `([^`]+)`/g)].map(([, command = ""]) => command);
+  const keeps = (command: string) => command.startsWith("touch ");
+  return { keep: commands.find(keeps), load: commands.find((command) => !keeps(command)) };
+}
+
+export function runShell(command: string | undefined, directory?: string): void {
+  if (command === undefined) throw new Error("The message offers no such command.");
+  execSync(command, { cwd: directory });
+}
+
+/** Starts a server that must refuse, without changing Redis's files. Resolves to its message. */
+export async function refusalOf(directory: string, flags: string[] = [], env = {}) {
+  const files = redisFilesIn(directory);
+  const { code, stderr } = await launch(directory, flags, { env }).finished;
+  expect({ code, files: redisFilesIn(directory) }).toEqual({ code: 2, files });
+  return stderr;
 }
 
 /** The contents of all files by their relative paths, except kvnode's own. */

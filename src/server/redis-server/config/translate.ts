@@ -7,17 +7,15 @@ import { type ReadSettings, readSettings } from "../../config/read-settings.ts";
 import { type Environment, SettingError } from "../../config/setting.ts";
 import type { GroupNodeSettings } from "../../config/settings.ts";
 import type { Parsed, SettingName } from "../../config/table.ts";
-import { type FileSettings, persists } from "../file-settings.ts";
 import { limitsOf, SCRIPT_MS, valueLimitOf } from "./limits.ts";
+import { DEFAULT_SAVE_RULES, type FileSettings, persists, stopModeOf } from "../file-settings.ts";
 import { accessOf, bindOf, DEFAULT_PORT, networkOf, placesOf } from "./network.ts";
 import { parametersOf } from "./parameters.ts";
 import type { RedisConfig } from "./read.ts";
 import { DIRECTIVE_OF } from "./terms.ts";
 import { usersOf } from "./users.ts";
-import { parseSaveRules } from "./values.ts";
 import { isProtectedByDefault, PREFIX, readVariables, type Variables } from "./variables.ts";
 
-const DEFAULT_SAVE_RULES = parseSaveRules(["3600 1 300 100 60 10000"]);
 const LOG_LEVELS = {
   debug: "debug",
   verbose: "info",
@@ -103,6 +101,10 @@ function filesOf(values: RedisConfig["values"]): FileSettings {
     appendDirname: values.appenddirname ?? "appendonlydir",
     appendFilename: values.appendfilename ?? "appendonly.aof",
     loadsTruncated: values["aof-load-truncated"] ?? true,
+    stopModes: {
+      SIGTERM: stopModeOf(values["shutdown-on-sigterm"]),
+      SIGINT: stopModeOf(values["shutdown-on-sigint"]),
+    },
   };
 }
 

@@ -3,6 +3,7 @@ import { atNode, inGroup } from "../../redis/commands/toolkit/shapes.ts";
 import type { Args } from "../../redis/resp/parser.ts";
 import { fail, integer, OK, type Reply } from "../../redis/resp/reply.ts";
 import type { Client, Commands } from "../../redis/session/client.ts";
+import { stopModeOf } from "../file-settings.ts";
 import type { Saves } from "./saves.ts";
 
 const FACTS = { since: "1.0.0", level: 0, categories: ["admin", "dangerous"] };
@@ -76,7 +77,7 @@ async function shutDown(args: Args, client: Client, saves: Saves): Promise<Reply
   const isKnown = options.isSubsetOf(new Set(SHUTDOWN_OPTIONS));
   if (!isKnown || (save && nosave) || (abort && options.size > 1)) fail("syntax error");
   if (abort) fail("No shutdown in progress.");
-  const isStopping = await saves.shutDown(save ? true : nosave ? false : undefined, force === true);
+  const isStopping = await saves.shutDown(stopModeOf([...options]), force === true);
   if (!isStopping) fail("Errors trying to SHUTDOWN. Check logs.");
   // As in Redis, the only reply is the end of the connection, after the last save.
   client.quits = true;

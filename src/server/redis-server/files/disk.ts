@@ -3,14 +3,20 @@
  * waits for them. They are in an object so that tests can observe each step.
  */
 import { constants, readdirSync, statSync, writeFileSync } from "node:fs";
-import { copyFile, mkdir, open, rename, rm, writeFile } from "node:fs/promises";
-import { syncInBackground } from "#base/files/drive.ts";
+import { copyFile, mkdir, open, rename, rm, truncate, writeFile } from "node:fs/promises";
+import { own, syncData, syncInBackground } from "#base/files/drive.ts";
 
 export const disk = {
   create: (path: string) => open(path, "w"),
   write: (path: string, text: string) => writeFile(path, text),
   /** It is synchronous, so that a client's write can't get between a check and its mark. */
   mark: (path: string) => writeFileSync(path, ""),
+  /** It is synchronous too, because a commit must wait for it. */
+  writeSynced(fd: number, bytes: Buffer, position: number): void {
+    own.write(fd, bytes, position);
+    syncData(fd);
+  },
+  truncate: (path: string, bytes: number) => truncate(path, bytes),
   /** A link would not do, because Redis appends to its files, and `cp` overwrites them in place. */
   copy: (from: string, to: string) => copyFile(from, to, constants.COPYFILE_FICLONE),
   makeDirectory: (path: string) => mkdir(path, { recursive: true }),
@@ -19,6 +25,16 @@ export const disk = {
   /** For a file or directory. */
   sync: syncInBackground,
 };
+
+export function isDiskFull(error: unknown): boolean {
+  const { code } = error as NodeJS.ErrnoException;
+  return code === "ENOSPC" || code === "EDQUOT";
+}
+
+/** Handles the failure of a step that a node on a full disk can start without. */
+export function ignoreFullDisk(error: unknown): undefined {
+  if (!isDiskFull(error)) throw error;
+}
 
 /** The names in a directory. A missing one has none. */
 export function namesIn(directory: string): string[] {

@@ -1,19 +1,17 @@
-/** Finds Redis's files in `dir`, recognizes them by checksums, and preserves them. */
+/** Finds Redis's files in `dir`, and recognizes them by checksums. */
 import { existsSync, statSync } from "node:fs";
 import { open } from "node:fs/promises";
-import { dirname, join, relative } from "node:path";
+import { join } from "node:path";
 import { crc32 } from "node:zlib";
-import type { Logger } from "#base/logging/log.ts";
 import { findAppendOnly } from "../../redis-files/aof/find.ts";
+import { dataEndOf, hasOnlyMarkerAfter } from "../../redis-files/aof/marker.ts";
 import { RedisFileError } from "../../redis-files/records.ts";
 import type { FileSettings } from "../file-settings.ts";
-import { disk, namesIn, stamped } from "./disk.ts";
+import { HEAD_BYTES, type Stamp, stampIn } from "./stamp.ts";
 
 export const FORMATS = ["rdb", "aof"] as const;
 export type Format = (typeof FORMATS)[number];
 
-const ORIGINALS = "kvnode-originals-";
-export const ORIGINALS_DRAFT = "temp-kvnode-originals";
 const READ_BYTES = 256 * 1024;
 /** An RDB file ends with this byte and eight of its checksum, which Redis may leave at zero. */
 const END = /^ff(?!0{16})(?!.{12}0d0a)/;
@@ -25,7 +23,20 @@ export interface Found {
   readonly path: string;
   /** All of its files. A manifest is the last. */
   readonly paths: readonly string[];
+  /** The format, and `SIZE:SUM` for each file, separated by spaces. It leaves out the marker. */
   readonly checksum: string;
+  /** Undefined unless kvnode wrote the first file. */
+  readonly stamp: Stamp | undefined;
+  /** Undefined for an RDB file, and for a manifest that is damaged or lists nothing. */
+  readonly tail: Tail | undefined;
+}
+
+/** The append-only file that Redis reads last. */
+export interface Tail {
+  readonly path: string;
+  /** Its size without the marker. */
+  readonly end: number;
+  readonly isMarked: boolean;
 }
 
 /** The format that Redis would load. */
@@ -58,24 +69,53 @@ export function listedIn(manifest: string): readonly string[] | undefined {
   }
 }
 
-export async function find(files: FileSettings, format: Format): Promise<Found | undefined> {
+/** Files with one of the `own` checksums are recognized even if their marker is torn. */
+export async function find(
+  files: FileSettings,
+  format: Format,
+  own: readonly string[] = [],
+): Promise<Found | undefined> {
   const path = locate(files, format);
   if (path === undefined) return undefined;
-  const paths = path === manifestOf(files) ? [...(listedIn(path) ?? []), path] : [path];
-  return { format, path, paths, checksum: await checksumOf(format, paths) };
+  const hasManifest = path === manifestOf(files);
+  const parts = hasManifest ? (listedIn(path) ?? []) : [path];
+  const paths = hasManifest ? [...parts, path] : parts;
+  const stamp = await stampOf(parts[0] ?? path);
+  const withTail = async (tail?: Tail): Promise<Found> => {
+    return { format, path, paths, stamp, tail, checksum: await checksumOf(format, paths, tail) };
+  };
+  const last = parts.at(-1);
+  if (format === "rdb" || last === undefined) return await withTail();
+  await using file = await open(last, "r");
+  const found = await withTail({ path: last, ...dataEndOf(file.fd) });
+  if (own.includes(found.checksum)) return found;
+  for (const checksum of own) {
+    // Redis 7 gives a single file a manifest, even if it then exits at the marker.
+    if (parts.length === 1 && found.checksum.startsWith(`${checksum} `)) {
+      return { ...found, checksum };
+    }
+    const end = Number.parseInt(checksum.split(" ")[parts.length] ?? "", 10);
+    if (!(end < (found.tail?.end ?? 0) && hasOnlyMarkerAfter(file.fd, end))) continue;
+    const torn = await withTail({ path: last, end, isMarked: true });
+    if (torn.checksum === checksum) return torn;
+  }
+  return found;
 }
 
-export async function checksumOf(format: Format, paths: readonly string[]): Promise<string> {
-  return [format, ...(await Promise.all(paths.map(checksumOfFile)))].join(" ");
+export async function checksumOf(format: Format, paths: readonly string[], tail?: Tail) {
+  const sums = paths.map((it) => checksumOfFile(it, it === tail?.path ? tail.end : undefined));
+  return [format, ...(await Promise.all(sums))].join(" ");
 }
 
 /** An RDB file is read only at its end, so a restart takes no longer for a large one. */
-async function checksumOfFile(path: string): Promise<string> {
+async function checksumOfFile(path: string, dataBytes: number | undefined): Promise<string> {
   await using file = await open(path, "r");
-  const { size } = await file.stat();
+  const size = dataBytes ?? (await file.stat()).size;
   const buffer = Buffer.alloc(Math.min(size, READ_BYTES));
-  const read = async (at: number) =>
-    buffer.subarray(0, (await file.read(buffer, 0, buffer.length, at)).bytesRead);
+  const read = async (at: number) => {
+    const { bytesRead } = await file.read(buffer, 0, Math.min(buffer.length, size - at), at);
+    return buffer.subarray(0, bytesRead);
+  };
   const end = size > END_BYTES ? (await read(size - END_BYTES)).toString("hex") : "";
   if (END.test(end)) return `${size}:${end}`;
   let crc = 0;
@@ -83,32 +123,8 @@ async function checksumOfFile(path: string): Promise<string> {
   return `${size}:${crc}`;
 }
 
-export function hasOriginals({ directory }: FileSettings): boolean {
-  return namesIn(directory).some((name) => name.startsWith(ORIGINALS));
-}
-
-/** Copies the files to a new folder, which Redis could use as its `dir`. */
-export async function preserve(files: FileSettings, all: readonly Found[], logger: Logger) {
-  if (all.length === 0) return;
-  const { directory } = files;
-  const draft = join(directory, ORIGINALS_DRAFT);
-  const folders = new Set([draft]);
-  try {
-    await disk.remove(draft);
-    for (const path of all.flatMap(({ paths }) => paths)) {
-      const copy = join(draft, relative(directory, path));
-      folders.add(dirname(copy));
-      await disk.makeDirectory(dirname(copy));
-      await disk.copy(path, copy);
-      await disk.sync(copy);
-    }
-    for (const folder of folders) await disk.sync(folder);
-    const originals = stamped(join(directory, ORIGINALS));
-    await disk.rename(draft, originals);
-    await disk.sync(directory);
-    logger.info("redis.files_preserved", { directory: originals });
-  } catch (error) {
-    await disk.remove(draft).catch(() => {});
-    throw error;
-  }
+async function stampOf(path: string): Promise<Stamp | undefined> {
+  await using file = await open(path, "r");
+  const { buffer } = await file.read(Buffer.alloc(HEAD_BYTES), 0, HEAD_BYTES, 0);
+  return stampIn(buffer);
 }

@@ -3,15 +3,18 @@ import { existsSync, readFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { attempt } from "#base/attempt.ts";
 import { UsageError } from "#base/exit-code.ts";
-import { MARKS, removeMarks } from "#core/storage/data-directory.ts";
+import { invariant } from "#base/invariant.ts";
 import type { Dialect } from "../../redis-files/records.ts";
-import { disk } from "./disk.ts";
+import { MARKS, removeMarks } from "../../serving/marks.ts";
+import { disk, ignoreFullDisk } from "./disk.ts";
 import { FORMATS, type Format, type Found } from "./found.ts";
+import { Marking } from "./marking.ts";
 
 const LEDGER_FILE = "kvnode.ledger";
 
 export interface Contents {
-  readonly version: 1;
+  /** Only a single node raises it, so that a member can return to release 0.8. */
+  readonly version: 1 | 2;
   readonly dialect: Dialect;
   /** The version of the RDB format that the Redis which wrote the loaded files is known to read. */
   readonly loadedVersion?: number | undefined;
@@ -19,14 +22,27 @@ export interface Contents {
   readonly originMs?: number | undefined;
   /** The checksums of the files that kvnode has loaded or written. */
   readonly own: readonly string[];
-  /** The checksums of the files that it has last copied to a folder of originals. */
-  readonly preserved: readonly string[];
+  /** Version 1 has the checksum of an RDB file beside the loaded append-only files only here. */
+  readonly preserved?: readonly string[] | undefined;
+  /** The formats whose marks can be true. By default, all can. */
+  readonly complete?: readonly Format[];
+  /** The ID of the last run, and the sequence number in the stamp of its last save. */
+  readonly run?: string;
+  readonly sequence?: number;
+  /** Whether that run left foreign append-only files unloaded. */
+  readonly ignoresAof?: boolean;
+  /** Whether the node has been a member of a group since it last started alone. */
+  readonly wasMember?: boolean;
+  /** Whether this directory was filled from no files, or from files that kvnode had seen before. */
+  readonly isReload?: boolean;
   readonly saving?: Saving | undefined;
 }
 
 /** A save whose renames may have begun. */
 interface Saving {
   readonly formats: readonly Format[];
+  /** The checksums that the save has added. Version 1 lacks them. */
+  readonly added?: readonly string[];
   /** The manifest, and the files that its old or new version lists, relative to `dir`. */
   readonly manifest: string;
   readonly paths: readonly string[];
@@ -34,6 +50,8 @@ interface Saving {
 
 export class Ledger {
   contents: Contents;
+  /** Undefined for a node in memory, which promises nothing about its files. */
+  readonly marking: Marking | undefined;
   /** Undefined for a node in memory, whose ledger ends with it. */
   readonly #directory: string | undefined;
   /** The formats whose files have every client write. */
@@ -44,15 +62,24 @@ export class Ledger {
   constructor(directory: string | undefined) {
     this.#directory = directory;
     const has = (name: string) => directory !== undefined && existsSync(join(directory, name));
-    this.#covering = new Set(FORMATS.filter((format) => has(MARKS[format])));
     const dialect = basename(process.argv0).startsWith("valkey") ? "valkey" : "redis";
     this.contents = has(LEDGER_FILE)
       ? read(join(directory as string, LEDGER_FILE))
-      : { version: 1, dialect, own: [], preserved: [] };
+      : { version: 2, dialect, own: [] };
+    const { complete = FORMATS } = this.contents;
+    this.#covering = new Set(complete.filter((format) => has(MARKS[format])));
+    this.marking = directory === undefined ? undefined : new Marking(directory);
   }
 
   owns(found: Found | undefined): boolean {
-    return found !== undefined && this.contents.own.includes(found.checksum);
+    if (found === undefined) return false;
+    const { own, preserved = [] } = this.contents;
+    const isUnloadedRdb = found.format === "rdb" && !this.records("rdb");
+    return (isUnloadedRdb ? preserved : own).includes(found.checksum);
+  }
+
+  records(format: Format): boolean {
+    return this.contents.own.some((checksum) => checksum.startsWith(format));
   }
 
   /** Whether the files of this format that kvnode last loaded or wrote had every client write. */
@@ -77,9 +104,18 @@ export class Ledger {
     this.contents = contents;
   }
 
+  /** For a change that the next start would make again. A full disk gets it with the next save. */
+  async updateIfRoom(change: Partial<Contents>): Promise<void> {
+    await this.update(change).catch(ignoreFullDisk);
+    this.contents = { ...this.contents, ...change };
+  }
+
   /** The files must be durable, and no client may have written since they were read or begun. */
   async cover(formats: readonly Format[]): Promise<void> {
-    this.removeFalseMarks();
+    const { complete = FORMATS, saving } = this.contents;
+    const isRecorded = saving === undefined && formats.every((it) => complete.includes(it));
+    invariant(isRecorded, "only files that the ledger has settled can cover the data");
+    this.beforeCommit();
     const directory = this.#directory;
     for (const format of formats) {
       if (directory !== undefined) disk.mark(join(directory, MARKS[format]));
@@ -88,15 +124,36 @@ export class Ledger {
     if (directory !== undefined) await disk.sync(directory);
   }
 
-  /** A client has written. `removeFalseMarks` must succeed before that write is stored. */
+  /** Removes the marks of all other formats, and that of NOSAVE. Call it before clients write. */
+  async coverOnly(formats: readonly Format[]): Promise<void> {
+    const directory = this.#directory as string;
+    const others = FORMATS.filter((format) => !formats.includes(format));
+    for (const format of others) this.#covering.delete(format);
+    const paths = [...others, "nosave" as const].map((name) => join(directory, MARKS[name]));
+    for (const path of paths.filter(existsSync)) await disk.remove(path);
+    // A process that was killed may also have removed a mark without syncing that.
+    await disk.sync(directory);
+  }
+
+  /** Records that the next start must load the RDB file. Call it after the last write. */
+  async discardUnsaved(): Promise<void> {
+    if (this.#directory === undefined) return;
+    this.beforeCommit();
+    disk.mark(join(this.#directory, MARKS.nosave));
+    await disk.sync(this.#directory);
+  }
+
+  /** A client has written. `beforeCommit` must succeed before that write is stored. */
   uncover(): void {
+    this.marking?.outdate();
     if (this.#covering.size === 0) return;
     this.#covering.clear();
     this.#hasFalseMarks = true;
   }
 
-  /** It needs no disk space, so a full node can still delete keys. Throws StorageError. */
-  removeFalseMarks(): void {
+  /** It needs no free disk space, so a full node can still delete keys. Throws StorageError. */
+  beforeCommit(): void {
+    this.marking?.markStale();
     if (this.#hasFalseMarks && this.#directory !== undefined) removeMarks(this.#directory, false);
     this.#hasFalseMarks = false;
   }
@@ -105,8 +162,9 @@ export class Ledger {
 function read(path: string): Contents {
   const text = readFileSync(path, "utf8");
   const contents: Contents | undefined = attempt(() => JSON.parse(text));
-  if (contents?.version === 1 && [contents.own, contents.preserved].every(Array.isArray)) {
-    return contents;
+  if (contents?.version === 1 || contents?.version === 2) {
+    const { own, preserved = [], complete = [] } = contents;
+    if ([own, preserved, complete].every(Array.isArray)) return contents;
   }
   throw new UsageError(
     `${path} is damaged or from a newer kvnode; start that one, or remove the file, so that ` +

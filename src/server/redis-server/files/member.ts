@@ -1,4 +1,5 @@
 /** A member of a group neither loads nor updates Redis's files, but it must not hide their data. */
+import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { attempt } from "#base/attempt.ts";
 import { DATA_FOLDER } from "#base/data-names.ts";
@@ -6,16 +7,17 @@ import { UsageError } from "#base/exit-code.ts";
 import { named } from "#base/terms.ts";
 import { shellWord } from "#base/words.ts";
 import type { GroupChange } from "#core/contracts/interfaces/storage.ts";
-import { MARKS, removeMarks } from "#core/storage/data-directory.ts";
 import { whyNoGroup } from "../../config/redis-files.ts";
 import type { GroupNodeSettings } from "../../config/settings.ts";
 import type { Extension } from "../../serving/extension.ts";
 import type { NodeStorage } from "../../serving/load-storage.ts";
+import { MARKS, removeMarks } from "../../serving/marks.ts";
 import type { ServeInput } from "../../serving/process.ts";
 import type { FileSettings } from "../file-settings.ts";
 import { disk } from "./disk.ts";
 import { FORMATS, find, formatOf, locate } from "./found.ts";
 import { Ledger } from "./ledger.ts";
+import { placeIn } from "./marking.ts";
 
 /** The extension throws UsageError if Redis has written since this node last ran alone. */
 export async function prepareMember(
@@ -23,20 +25,40 @@ export async function prepareMember(
   { configured, logger }: ServeInput<GroupNodeSettings>,
 ): Promise<Extension> {
   const { dataDirectory, members, role, address } = configured;
+  const data = join(files.directory, DATA_FOLDER);
+  const isOwnFolder = dataDirectory === data;
+  const ledger = new Ledger(data);
+  const setting = named(members ? "MEMBERS" : role === "leader" ? "FOLLOWERS" : "ROLE");
+  const alone = `without ${setting}`;
+  const nosave = join(data, MARKS.nosave);
+  if (isOwnFolder && existsSync(nosave)) {
+    throw new UsageError(
+      `SHUTDOWN NOSAVE has discarded writes that are still in ${data}. To drop them, start this ` +
+        `node once ${alone}; to keep them, run \`rm ${shellWord(nosave)}\`.`,
+    );
+  }
+  if (isOwnFolder && ledger.contents.wasMember === false) {
+    await ledger.updateIfRoom({ wasMember: true });
+  }
   const formats = [formatOf(files), ...FORMATS];
   const format = formats.find((each) => locate(files, each));
-  const found = format && (await find(files, format));
+  const found = format && (await find(files, format, ledger.contents.own));
   if (found === undefined) return {};
-  const ledger = new Ledger(join(files.directory, DATA_FOLDER));
   const command = `kvnode import ${shellWord(found.path)} --node ${shellWord(address)}`;
   const advice = ledger.owns(found)
     ? "Remove the file: this node has its data, and Redis would load it without later writes"
     : `If the group lacks its data, run \`${command}\``;
   const reason = `A member of a group neither loads nor updates ${found.path}. ${advice}.`;
   logger.warn("redis.files_unused", { reason });
-  const setting = named(members ? "MEMBERS" : role === "leader" ? "FOLLOWERS" : "ROLE");
-  const alone = `without ${setting}`;
   if (dataDirectory === undefined) return {};
+  // Only a node that last ran alone still has its marks.
+  const hasChanged = isOwnFolder && ledger.covers(found.format) && !ledger.owns(found);
+  // Files that this node can't write are not those of the Redis that it has replaced.
+  await watchAppendOnly(files, ledger).catch(() => {});
+  const beforeJoining = () => {
+    ledger.marking?.markStale();
+    removeMarks(dataDirectory, false);
+  };
   return {
     unloadedData() {
       const path = formats.map((each) => attempt(() => locate(files, each))).find(Boolean);
@@ -45,20 +67,29 @@ export async function prepareMember(
     wrap(storage) {
       const groups = [...storage.load()];
       const loaded = { ...storage, load: () => groups.splice(0) };
-      if (!groups.some(namesGroup)) return coveredUntilJoined(loaded, dataDirectory);
-      const isOwnFolder = dataDirectory === join(files.directory, DATA_FOLDER);
-      // Only a node that last ran alone still has its marks.
-      if (isOwnFolder && ledger.covers(found.format) && !ledger.owns(found)) {
+      if (!groups.some(namesGroup)) return coveredUntilJoined(loaded, dataDirectory, beforeJoining);
+      if (hasChanged) {
         storage.close();
         throw new UsageError(
           `${found.path} has changed since kvnode last ran here, and a member would not load it. ` +
             `To load it, start this node once ${alone}; to keep kvnode's data, move the file away.`,
         );
       }
-      removeMarks(dataDirectory);
+      beforeJoining();
       return loaded;
     },
   };
+}
+
+/** A member can't rewrite the files, so it cuts a torn last command off, as Redis would. */
+async function watchAppendOnly(files: FileSettings, ledger: Ledger): Promise<void> {
+  if (!files.appendOnly && !ledger.records("aof")) return;
+  const found = await find(files, "aof", ledger.contents.own);
+  const place = found && (await placeIn(found));
+  if (place === undefined) return;
+  const isTorn = place.end !== found?.tail?.end;
+  if (isTorn && files.loadsTruncated) await disk.truncate(place.path, place.end);
+  ledger.marking?.watch(place, true);
 }
 
 function namesGroup({ record }: Pick<GroupChange, "record">): boolean {
@@ -69,7 +100,11 @@ function namesGroup({ record }: Pick<GroupChange, "record">): boolean {
  * A node that has joined no group has no write that Redis's files lack. The marks say so, which
  * lets a later start as a single node load those files.
  */
-function coveredUntilJoined(storage: NodeStorage, directory: string): NodeStorage {
+function coveredUntilJoined(
+  storage: NodeStorage,
+  directory: string,
+  beforeJoining: () => void,
+): NodeStorage {
   // Without a mark, as on a full disk, that start asks the operator instead.
   for (const format of FORMATS) attempt(() => disk.mark(join(directory, MARKS[format])));
   let isMarked = true;
@@ -77,7 +112,7 @@ function coveredUntilJoined(storage: NodeStorage, directory: string): NodeStorag
     ...storage,
     commit(changes) {
       if (isMarked && changes.some(namesGroup)) {
-        removeMarks(directory, false);
+        beforeJoining();
         isMarked = false;
       }
       storage.commit(changes);

@@ -6,19 +6,13 @@ import type { Logger } from "#base/logging/log.ts";
 import { clockOriginOf } from "#core/engine/wall-clock.ts";
 import { formatManifest } from "../../redis-files/aof/manifest.ts";
 import { type FileSettings, persists } from "../file-settings.ts";
+import { COPY_DRAFT, preserve } from "./copies.ts";
 import { disk, namesIn } from "./disk.ts";
-import {
-  checksumOf,
-  type Format,
-  find,
-  listedIn,
-  locate,
-  manifestOf,
-  ORIGINALS_DRAFT,
-  preserve,
-} from "./found.ts";
+import { checksumOf, FORMATS, type Format, find, listedIn, locate, manifestOf } from "./found.ts";
 import type { Ledger } from "./ledger.ts";
+import type { Place } from "./marking.ts";
 import { Snapshot } from "./snapshot.ts";
+import { toFields } from "./stamp.ts";
 import { type WritingParts, writeSnapshot } from "./write-snapshot.ts";
 
 export interface SaveParts extends WritingParts {
@@ -26,6 +20,8 @@ export interface SaveParts extends WritingParts {
   readonly ledger: Ledger;
   readonly logger: Logger;
   readonly formats: readonly Format[];
+  /** Whether a client has written since the save began. */
+  isStale(): boolean;
 }
 
 /** The files of one format, in the order of their renames. */
@@ -43,7 +39,9 @@ export async function save(parts: SaveParts): Promise<number> {
   signal.throwIfAborted();
   const originMs = clockOriginOf(leader);
   using snapshot = new Snapshot(leader.replica, originMs);
-  const draftOf = (path: string) => join(dirname(path), draftPrefix(files) + basename(path));
+  const sequence = leader.replica.newest;
+  const auxiliary = toFields({ run: ledger.contents.run ?? "0", sequence, unixMs: Date.now() });
+  const draftOf = (path: string) => draftPathOf(files, path);
   const pathsOf = ({ path, texts }: Target) => [path, ...texts.keys()];
   await settle(files, ledger);
   try {
@@ -53,24 +51,33 @@ export async function save(parts: SaveParts): Promise<number> {
       for (const [to, text] of texts) await disk.write(draftOf(to), text);
     }
     const drafts = targets.map(({ path }) => draftOf(path));
-    const bytes = await writeSnapshot(snapshot, drafts, { ...parts, ...ledger.contents });
-    const own = [...ledger.contents.own];
+    const bytes = await writeSnapshot(snapshot, drafts, {
+      ...parts,
+      ...ledger.contents,
+      auxiliary,
+    });
+    const added: string[] = [];
     for (const target of targets) {
       for (const path of pathsOf(target)) await disk.sync(draftOf(path));
-      own.push(await checksumOf(target.format, pathsOf(target).map(draftOf)));
+      added.push(await checksumOf(target.format, pathsOf(target).map(draftOf)));
     }
-    const preserved = await preserveForeign(parts);
+    const appendOnly = targets.find(({ format }) => format === "aof");
+    const place = appendOnly && (await watchDraft(appendOnly, bytes, parts));
+    await preserveForeign(parts);
     const manifest = manifestOf(files);
     const next = targets.find(({ texts }) => texts.size > 0);
     const paths = next ? [...(listedIn(manifest) ?? []), ...pathsOf(next).slice(0, -1)] : [];
     const inside = (path: string) => relative(files.directory, path);
-    const saving = { formats, manifest: inside(manifest), paths: paths.map(inside) };
-    await ledger.update({ own, preserved, saving, originMs });
+    const saving = { formats, added, manifest: inside(manifest), paths: paths.map(inside) };
+    const own = [...ledger.contents.own, ...added];
+    const complete = FORMATS.filter((it) => formats.includes(it) || ledger.covers(it));
+    await ledger.update({ own, complete, saving, sequence, originMs });
     for (const path of targets.flatMap(pathsOf)) {
       if (path === manifest) await disk.sync(dirname(manifest));
       await disk.rename(draftOf(path), path);
     }
     await settle(files, ledger);
+    if (place !== undefined) ledger.marking?.watchOnly(place);
     return bytes;
   } catch (error) {
     // The drafts may have filled the disk. The next save or start repeats the rest.
@@ -93,20 +100,41 @@ export async function settle(files: FileSettings, ledger: Ledger): Promise<void>
   for (const path of saving.paths.map((each) => join(directory, each))) {
     if (listed?.includes(path) === false) await disk.remove(path);
   }
-  // The earlier files are backups now, and must be loaded if someone puts them back.
-  const found = await Promise.all(saving.formats.map((format) => find(files, format)));
-  const isReplaced = (checksum: string) =>
-    saving.formats.some((it, at) => checksum.startsWith(it) && checksum !== found[at]?.checksum);
-  await ledger.update({ own: own.filter((it) => !isReplaced(it)), saving: undefined });
+  let kept = own;
+  for (const format of saving.formats) {
+    const found = await find(files, format, own);
+    // The earlier files are backups now, and must be loaded if someone puts them back. If the
+    // operator has removed or replaced the files, the earlier checksum lets a start notice that.
+    const stays = (checksum: string) =>
+      ledger.owns(found) ? checksum === found?.checksum : !saving.added?.includes(checksum);
+    kept = kept.filter((checksum) => !checksum.startsWith(format) || stays(checksum));
+  }
+  await ledger.updateIfRoom({ own: kept, saving: undefined });
+}
+
+/** From now on, the draft gets the marker before any write that it lacks is stored. */
+async function watchDraft(target: Target, bytes: number, parts: SaveParts): Promise<Place> {
+  const { marking } = parts.ledger;
+  const [path = target.path] = target.texts.keys();
+  const end = path === target.path ? bytes : 0;
+  const place = { path, draft: draftPathOf(parts.files, path), end };
+  await marking?.reserve();
+  marking?.watch(place, parts.isStale());
+  marking?.markStale();
+  return place;
 }
 
 export function draftsIn(files: FileSettings): string[] {
-  const prefixes = [draftPrefix(files), ...(persists(files) ? [ORIGINALS_DRAFT] : [])];
+  const prefixes = [draftPrefix(files), ...(persists(files) ? [COPY_DRAFT] : [])];
   return [files.directory, dirname(manifestOf(files))].flatMap((folder) =>
     namesIn(folder)
       .filter((name) => prefixes.some((prefix) => name.startsWith(prefix)))
       .map((name) => join(folder, name)),
   );
+}
+
+function draftPathOf(files: FileSettings, path: string): string {
+  return join(dirname(path), draftPrefix(files) + basename(path));
 }
 
 /** A node in memory has no lock, so it must not touch the drafts of another. */
@@ -133,12 +161,9 @@ function targetOf(files: FileSettings, format: Format): Target {
   return { format, path: join(folder, base), texts };
 }
 
-/** Returns the ledger's new `preserved`. Someone may have put files here since the start. */
-async function preserveForeign({ files, ledger, formats, logger }: SaveParts) {
-  const { preserved } = ledger.contents;
-  const foreign = (await Promise.all(formats.map((format) => find(files, format))))
-    .filter((found) => found !== undefined)
-    .filter((found) => !ledger.owns(found) && !preserved.includes(found.checksum));
+/** Someone may have put files here since the start. */
+async function preserveForeign({ files, ledger, formats, logger }: SaveParts): Promise<void> {
+  const all = await Promise.all(formats.map((it) => find(files, it, ledger.contents.own)));
+  const foreign = all.filter((found) => found !== undefined).filter((it) => !ledger.owns(it));
   await preserve(files, foreign, logger);
-  return foreign.length > 0 ? foreign.map(({ checksum }) => checksum) : preserved;
 }

@@ -3,9 +3,15 @@ import type { Logger } from "#base/logging/log.ts";
 import type { Write } from "#core/entries/formats/entry.ts";
 import { isInternal, isLibraryKey } from "#core/entries/keys/internal-keys.ts";
 import type { ExtensionParts } from "../../serving/extension.ts";
-import { type FileSettings, persists } from "../file-settings.ts";
+import {
+  DEFAULT_SAVE_RULES,
+  type FileSettings,
+  persists,
+  type SaveRule,
+  type StopMode,
+} from "../file-settings.ts";
 import { explain, SaveError } from "./errors.ts";
-import { FORMATS, type Format, find, formatOf } from "./found.ts";
+import { FORMATS, type Format, find } from "./found.ts";
 import type { Ledger } from "./ledger.ts";
 import { type SaveParts, save } from "./save.ts";
 
@@ -15,56 +21,61 @@ const RETRY_MS = { first: 5_000, most: 60_000 };
 
 const AOF: readonly Format[] = ["aof"];
 
-/** SAVE, BGSAVE or a rule, BGREWRITEAOF, and the save of a node that is stopping. */
-type Kind = "foreground" | "background" | "rewrite" | "last";
+/** SAVE, BGSAVE or a rule, BGREWRITEAOF, and the saves of a node that starts or stops. */
+type Kind = "foreground" | "background" | "rewrite" | "first" | "last";
 
 export interface SavesParts extends ExtensionParts, Pick<SaveParts, "leader"> {
   readonly files: FileSettings;
   readonly ledger: Ledger;
   readonly logger: Logger;
+  /** In a copy of a running node, the marks may be older than the data, so a stop must save. */
+  readonly doubtsMarks: boolean;
 }
 
 interface History {
   count: number;
   status: "ok" | "err";
   seconds: number;
+  /** How many of the clients' changes the last save has. */
+  changes: number;
+  /** As in Redis, the start counts as a save. */
+  savedAtMs: number;
+}
+
+function newHistory(): History {
+  return { count: 0, status: "ok", seconds: -1, changes: 0, savedAtMs: Date.now() };
 }
 
 export class Saves {
   /** Why the files may lack writes after `end`. */
   failure: string | undefined;
   readonly #parts: SavesParts;
-  /** How many keys clients have written, and how many of those writes the RDB file has. */
+  /** How many keys clients have written. */
   #changes: number;
-  #savedChanges = 0;
-  /** As in Redis, the start counts as a save. */
-  #savedAtMs = Date.now();
+  /** Whether the RDB file is the empty one that FLUSHALL has saved. */
+  #isFlushed = false;
   #retry = { atMs: 0, pauseMs: RETRY_MS.first };
-  readonly #history: Record<Format, History> = {
-    rdb: { count: 0, status: "ok", seconds: -1 },
-    aof: { count: 0, status: "ok", seconds: -1 },
-  };
+  readonly #history: Record<Format, History> = { rdb: newHistory(), aof: newHistory() };
   /** The first one is running, since `#beganAtMs`. */
   readonly #queue: Kind[] = [];
   #beganAtMs = 0;
   #last: Promise<unknown> = Promise.resolve();
   /** Aborts the saves that are in the queue when a stop begins. */
   #canceling = new AbortController();
-  /** What a stop writes. */
-  #atStop: readonly Format[];
+  /** Undefined unless SHUTDOWN is stopping the node. */
+  #stopMode: StopMode | undefined;
   readonly #ended = Promise.withResolvers<void>();
 
   constructor(parts: SavesParts) {
     this.#parts = parts;
     const { files, ledger, node } = parts;
     // After a crash, the number is unknown.
-    this.#changes = ledger.covers(formatOf(files)) || !persists(files) ? 0 : 1;
-    this.#atStop = this.#formats(persists(files));
+    this.#changes = FORMATS.some((format) => ledger.covers(format)) || !persists(files) ? 0 : 1;
     node.clock.scheduler.checks.every(node.clock, CHECK_EVERY_MS, () => this.#checkRules());
   }
 
   get lastSave(): number {
-    return Math.floor(this.#savedAtMs / 1_000);
+    return Math.floor(this.#history.rdb.savedAtMs / 1_000);
   }
 
   /** Whether `kvnode member add` has made this node a member, whose writes come from anywhere. */
@@ -78,7 +89,7 @@ export class Saves {
     const [running] = this.#queue;
     const seconds = Math.floor((Date.now() - this.#beganAtMs) / 1_000);
     return {
-      rdb_changes_since_last_save: this.#changes - this.#savedChanges,
+      rdb_changes_since_last_save: this.#changes - rdb.changes,
       rdb_bgsave_in_progress: Number(this.has("background")),
       rdb_last_save_time: this.lastSave,
       rdb_last_bgsave_status: rdb.status,
@@ -117,26 +128,53 @@ export class Saves {
     return done;
   }
 
+  /** Redis saves after FLUSHALL, so that a stop without a save does not bring the keys back. */
+  async flushedAll(): Promise<void> {
+    const { files, leader } = this.#parts;
+    if (files.saveRules.length === 0 || this.hasJoinedGroup) return;
+    if (this.#isFlushed && this.#queue.length === 0) return;
+    const [changes, isEmpty] = [this.#changes, leader.replica.keys === 0];
+    const failure = await this.save("foreground", ["rdb"]);
+    this.#isFlushed = failure === undefined && isEmpty && this.#history.rdb.changes === changes;
+  }
+
   /** Resolves after the last save, or with false if that fails, and the node keeps running. */
-  async shutDown(writesRdb: boolean | undefined, isForced: boolean): Promise<boolean> {
-    const formats = this.#formats(writesRdb ?? persists(this.#parts.files));
-    if (!isForced && (await this.#saveLast(formats)) !== undefined) return false;
-    this.#atStop = formats;
+  async shutDown(mode: StopMode, isForced: boolean): Promise<boolean> {
+    this.#stopMode = mode;
+    if (!isForced && (await this.#saveLast(mode)) !== undefined) {
+      this.#stopMode = undefined;
+      return false;
+    }
     this.#parts.stop("SHUTDOWN");
     await this.#ended.promise;
     return true;
   }
 
-  /** Call this after the last write. */
-  async end(): Promise<void> {
-    this.failure = await this.#saveLast(this.#atStop);
+  /** Call this after the last write. `signal` is the one that has stopped the node, if any. */
+  async end(signal: NodeJS.Signals | undefined): Promise<void> {
+    const { files, ledger } = this.#parts;
+    this.#stopMode ??= (signal && files.stopModes[signal]) ?? "default";
+    const discards = this.#stopMode === "nosave" && !files.appendOnly;
+    this.failure = await this.#saveLast(this.#stopMode);
+    try {
+      if (this.hasJoinedGroup) await this.#recordMembership();
+      else if (discards && !this.#isSaved("rdb")) await ledger.discardUnsaved();
+    } catch (error) {
+      this.failure = explain(error, files);
+    }
     this.#ended.resolve();
   }
 
-  #saveLast(formats: readonly Format[]): Promise<string | undefined> {
+  #saveLast(mode: StopMode): Promise<string | undefined> {
     this.#canceling.abort(new SaveError("The save was canceled, because the node is stopping."));
     this.#canceling = new AbortController();
-    return this.save("last", this.hasJoinedGroup ? [] : formats);
+    const writesRdb = mode === "default" ? persists(this.#parts.files) : mode === "save";
+    return this.save("last", this.hasJoinedGroup ? [] : this.#formats(writesRdb));
+  }
+
+  async #recordMembership(): Promise<void> {
+    const { ledger } = this.#parts;
+    if (!ledger.contents.wasMember) await ledger.updateIfRoom({ wasMember: true });
   }
 
   /** Even NOSAVE leaves every write in the append-only files of Redis. */
@@ -150,11 +188,18 @@ export class Saves {
     const { files, node } = this.#parts;
     const nowMs = Date.now();
     if (this.#queue.length > 0 || node.stopping || node.clock.nowMs() < this.#retry.atMs) return;
-    const isDue = files.saveRules.some(
-      ({ seconds, changes }) =>
-        this.#changes - this.#savedChanges >= changes && nowMs - this.#savedAtMs >= 1_000 * seconds,
-    );
-    if (isDue && !this.hasJoinedGroup) void this.save("background");
+    const isDue = (last: History, rules: readonly SaveRule[]) =>
+      rules.some(
+        ({ seconds, changes }) =>
+          this.#changes - last.changes >= changes && nowMs - last.savedAtMs >= 1_000 * seconds,
+      );
+    const { rdb, aof } = this.#history;
+    // A node whose first save has failed has no files that could carry the marker.
+    const isAofDue = aof.status === "err" || isDue(aof, DEFAULT_SAVE_RULES);
+    if (this.hasJoinedGroup) {
+      this.#last = this.#last.then(() => this.#recordMembership()).catch(() => {});
+    } else if (isDue(rdb, files.saveRules)) void this.save("background");
+    else if (files.appendOnly && isAofDue) void this.save("rewrite");
   }
 
   async #run(kind: Kind, wanted: readonly Format[], signal: AbortSignal) {
@@ -167,12 +212,15 @@ export class Saves {
       if (this.hasJoinedGroup)
         throw new SaveError("A member writes no files; use `kvnode export`.");
       const changes = this.#changes;
-      const bytes = await save({ ...this.#parts, formats, signal, isUrgent: kind === "last" });
-      if (changes === this.#changes && !this.hasJoinedGroup) await ledger.cover(formats);
+      const isStale = () => changes !== this.#changes || this.hasJoinedGroup;
+      const isUrgent = kind === "first" || kind === "last";
+      if (formats.includes("rdb")) this.#isFlushed = false;
+      const bytes = await save({ ...this.#parts, formats, signal, isUrgent, isStale });
+      if (!isStale()) await ledger.cover(formats);
       const elapsedMs = Date.now() - this.#beganAtMs;
       const seconds = Math.round(elapsedMs / 1_000);
-      for (const it of histories) Object.assign(it, { count: it.count + 1, status: "ok", seconds });
-      if (formats.includes("rdb")) [this.#savedChanges, this.#savedAtMs] = [changes, Date.now()];
+      const saved = { status: "ok", seconds, changes, savedAtMs: Date.now() };
+      for (const it of histories) Object.assign(it, saved, { count: it.count + 1 });
       this.#retry = { atMs: 0, pauseMs: RETRY_MS.first };
       logger.info("redis.files_saved", { formats: formats.join(), bytes, elapsedMs });
       return undefined;
@@ -190,9 +238,19 @@ export class Saves {
     }
   }
 
+  #isSaved(format: Format): boolean {
+    const { ledger, doubtsMarks } = this.#parts;
+    return ledger.covers(format) && (!doubtsMarks || this.#history[format].count > 0);
+  }
+
   async #outdated(formats: readonly Format[]): Promise<Format[]> {
     const { files, ledger } = this.#parts;
     const found = await Promise.all(formats.map((format) => find(files, format)));
-    return formats.filter((format, at) => !ledger.covers(format) || !ledger.owns(found[at]));
+    // Redis would not write the RDB file then, so an operator may have put a backup in its place.
+    const sparesRdb = files.saveRules.length === 0 && this.#stopMode !== "save";
+    return formats.filter((format, at) => {
+      if (ledger.owns(found[at])) return !this.#isSaved(format);
+      return !(format === "rdb" && sparesRdb && found[at] !== undefined);
+    });
   }
 }

@@ -6,7 +6,7 @@ import { DATA_FOLDER, DATABASE_FILE } from "#base/data-names.ts";
 import { CommandError, UsageError } from "#base/exit-code.ts";
 import type { Logger } from "#base/logging/log.ts";
 import { catchStopSignals } from "#base/stop-signals.ts";
-import type { GroupChange } from "#core/contracts/interfaces/storage.ts";
+import { type GroupChange, StorageError } from "#core/contracts/interfaces/storage.ts";
 import { clockOriginOf, inheritClockOrigin } from "#core/engine/wall-clock.ts";
 import { lockDirectory } from "#core/storage/directory-lock.ts";
 import { removeLeftovers } from "#core/storage/leftovers.ts";
@@ -16,6 +16,7 @@ import type { Extension, ExtensionParts } from "../../serving/extension.ts";
 import { serveGroupNode } from "../../serving/group-node.ts";
 import type { ServeInput } from "../../serving/process.ts";
 import { type FileSettings, persists } from "../file-settings.ts";
+import { failedLoad } from "./choices.ts";
 import { commandsFor } from "./commands.ts";
 import { explain } from "./errors.ts";
 import { formatOf } from "./found.ts";
@@ -24,7 +25,16 @@ import { prepareMember } from "./member.ts";
 import { draftsIn } from "./save.ts";
 import { Saves } from "./saves.ts";
 import { StagingStorage } from "./staging-storage.ts";
-import { completeLoad, prepareStart, recover, type Start, wasUsed } from "./start.ts";
+import {
+  completeKeep,
+  completeLoad,
+  prepareStart,
+  recover,
+  type Start,
+  wasUsed,
+  watchAppendOnly,
+} from "./start.ts";
+import { whyOlderThanSave } from "./survey.ts";
 
 /** Throws CommandError if the node can't start, or if the files lack writes when it has stopped. */
 export async function serveWithFiles(
@@ -38,7 +48,8 @@ export async function serveWithFiles(
   };
   using stack = new DisposableStack();
   // A signal during the recovery takes effect once the node starts.
-  if (input.embedder === undefined) void catchStopSignals();
+  let signal: NodeJS.Signals | undefined;
+  if (input.embedder === undefined) void catchStopSignals().then((caught) => (signal = caught));
   const isLocking =
     (persists(files) && !isMember) || (await Promise.try(wasUsed, files).catch(refuse));
   if (isLocking) {
@@ -49,16 +60,38 @@ export async function serveWithFiles(
     const member = await prepareMember(files, input).catch(refuse);
     return await serveGroupNode(input, member);
   }
-  const start = await prepareStart(files).catch(refuse);
-  const node = new NodeWithFiles({ files, start, logger, stack, refuse });
   try {
-    await serveGroupNode(input, node);
+    const failure = await serveAlone(input, { files, logger, stack, refuse, signal: () => signal });
+    if (failure !== undefined) throw new CommandError(`Redis's files lack writes. ${failure}`);
   } finally {
-    // The next start repeats it.
+    // If this fails, the next start repeats the recovery.
     if (isLocking) await recover(files, logger).catch(() => {});
   }
-  const { failure } = node;
-  if (failure !== undefined) throw new CommandError(`Redis's files lack writes. ${failure}`);
+}
+
+/**
+ * Resolves to the reason why the files may lack writes. Damage shows only when the node opens its
+ * data directory, so the start then decides a second time.
+ */
+async function serveAlone(
+  input: ServeInput<GroupNodeSettings>,
+  parts: Omit<Parts, "start">,
+  damage?: StorageError,
+): Promise<string | undefined> {
+  const start = await prepareStart(parts.files, damage).catch(parts.refuse);
+  const { problem } = start.survey;
+  if (problem !== undefined) parts.logger.warn("redis.data_mismatched", { reason: `${problem}.` });
+  const node = new NodeWithFiles({ ...parts, start });
+  try {
+    await serveGroupNode(input, node);
+    return node.failure;
+  } catch (error) {
+    const { cause } = error as Error;
+    const isDamaged = cause instanceof StorageError && cause.damage !== undefined;
+    // The last save of a member may be months old.
+    if (!isDamaged || start.loads || start.ledger.contents.wasMember) throw error;
+    return await serveAlone(input, parts, cause);
+  }
 }
 
 /** The lock of the data directory would come too late, and move with that directory. */
@@ -78,6 +111,8 @@ interface Parts {
   readonly logger: Logger;
   readonly stack: DisposableStack;
   refuse(error: unknown): never;
+  /** The stop signal, once the process has received one. */
+  signal(): NodeJS.Signals | undefined;
 }
 
 class NodeWithFiles implements Extension {
@@ -94,45 +129,61 @@ class NodeWithFiles implements Extension {
   get failure(): string | undefined {
     if (this.#saves !== undefined) return this.#saves.failure;
     const { files, start } = this.#parts;
-    const isSaved = start.loads || (start.found && start.ledger.covers(formatOf(files)));
+    const { state, covers } = start.survey.facts[formatOf(files)];
+    const isSaved = start.loads || (state === "own" && covers);
     return isSaved ? undefined : "kvnode was stopped during its start; start and stop it again.";
   }
 
   readonly wrote: Extension["wrote"] = (writes) => this.#saves?.wrote(writes);
-  readonly persistence = () => this.#saves?.info ?? {};
+  readonly redis = {
+    persistence: () => this.#saves?.info ?? {},
+    flushedAll: async () => await this.#saves?.flushedAll(),
+  };
 
   readonly wrap: NonNullable<Extension["wrap"]> = (storage) => {
-    const { ledger } = this.#parts.start;
+    const { ledger, survey, loads } = this.#parts.start;
     this.#staging.target = storage;
     const commit = (changes: readonly GroupChange[]) => {
       if (this.#saves?.hasJoinedGroup) ledger.uncover();
-      ledger.removeFalseMarks();
+      ledger.beforeCommit();
       this.#staging.commit(changes);
     };
-    return { ...storage, commit };
+    const load = () => {
+      const groups = [...storage.load()];
+      const sequence = groups.find(({ group }) => group === 0)?.record.watermark ?? 0;
+      const problem = loads ? undefined : whyOlderThanSave(survey, sequence);
+      if (problem !== undefined) throw new StorageError(problem, { damage: "mismatch" });
+      return groups;
+    };
+    return { ...storage, commit, load };
   };
 
   async start(parts: ExtensionParts): Promise<void> {
     const { files, start, logger, stack, refuse } = this.#parts;
-    const { ledger, found } = start;
+    const { ledger, survey, loads, source } = start;
     const leader = await unlessAborted(parts.stopping, leaderOf(parts));
-    if (start.loads) {
-      const loading = { ...parts, files, leader, logger, staging: this.#staging };
-      try {
-        const origin = found && (await load({ ...loading, found }));
+    const shared = { ...parts, files, leader, logger };
+    try {
+      if (loads) {
+        const origin = source && (await load({ ...shared, staging: this.#staging, found: source }));
         ledger.contents = { ...ledger.contents, ...origin, originMs: clockOriginOf(leader) };
-        await completeLoad(files, start, logger);
-      } catch (error) {
-        if (error === parts.stopping.reason) throw error;
-        refuse(error);
+        await completeLoad(start, logger);
+      } else {
+        inheritClockOrigin(leader, ledger.contents.originMs ?? 0);
+        await completeKeep(start, logger);
       }
-    } else inheritClockOrigin(leader, ledger.contents.originMs ?? 0);
-    this.#saves = new Saves({ ...parts, files, ledger, logger, leader });
-    stack.defer(addCommands(commandsFor(this.#saves)));
+      const isWatched = await watchAppendOnly(start);
+      this.#saves = new Saves({ ...shared, ledger, doubtsMarks: !loads && survey.wasRunning });
+      if (!isWatched) await this.#saves.save("first", ["aof"]);
+      stack.defer(addCommands(commandsFor(this.#saves)));
+    } catch (error) {
+      if (error === parts.stopping.reason) throw error;
+      refuse(error instanceof UsageError ? failedLoad(error, survey) : error);
+    }
   }
 
   async end(): Promise<void> {
-    await this.#saves?.end();
+    await this.#saves?.end(this.#parts.signal());
   }
 }
 

@@ -27,9 +27,9 @@ export interface WritingParts extends Pick<ExtensionParts, "node" | "garbage"> {
 export async function writeSnapshot(
   snapshot: Snapshot,
   paths: readonly string[],
-  options: WritingParts & Pick<RdbWriterOptions, "dialect" | "loadedVersion">,
+  options: WritingParts & Pick<RdbWriterOptions, "dialect" | "loadedVersion" | "auxiliary">,
 ): Promise<number> {
-  const { node, garbage, signal, isUrgent, dialect, loadedVersion } = options;
+  const { node, garbage, signal, isUrgent, dialect, loadedVersion, auxiliary } = options;
   await using stack = new AsyncDisposableStack();
   const files: FileHandle[] = [];
   for (const path of paths) files.push(stack.use(await disk.create(path)));
@@ -47,7 +47,7 @@ export async function writeSnapshot(
     for (const file of files) await writeBack(file);
     synced = written;
   }
-  const writer = new RdbWriter({ dialect, loadedVersion, write });
+  const writer = new RdbWriter({ dialect, loadedVersion, auxiliary, write });
   const { scheduler } = node.clock;
   const hurried = scheduler.slice(signal);
   let slice = isUrgent ? hurried : scheduler.pacer.slice(signal);

@@ -51,6 +51,8 @@ export interface LeaderCommandParts {
   readonly durable: boolean;
   /** The fields of INFO that describe Redis's files, if the node writes those. */
   readonly persistence?: (() => Readonly<Record<string, string | number>>) | undefined;
+  /** Called after FLUSHALL. Outside MULTI, the reply waits for it. */
+  readonly flushedAll?: (() => Promise<void>) | undefined;
   /** How long a command may wait for the group to become ready. */
   readonly requestTimeoutMs: number;
 }

@@ -50,6 +50,7 @@ async function flush(args: Args, client: Client): Promise<Reply> {
     throw client.keyspace.writes.failed(error);
   }
   audit();
+  if (name === "FLUSHALL") await client.server.flushedAll?.();
   return OK;
 }
 
@@ -69,6 +70,7 @@ function planInMulti(typed: Args, client: Client, isListed: boolean): Plan {
     operations: [callBy(client, { keys: [key], args, writes: true })],
     reply() {
       audit();
+      if (name === "FLUSHALL") void client.server.flushedAll?.();
       return OK;
     },
     failed: audit,

@@ -1,0 +1,83 @@
+/** What a start tells the operator. Each choice is one shell command for a stopped node. */
+import { statSync } from "node:fs";
+import { join } from "node:path";
+import { UsageError } from "#base/exit-code.ts";
+import { duration, shellWord } from "#base/words.ts";
+import { currentFormat, type Reason } from "./decide.ts";
+import { stamped } from "./disk.ts";
+import type { Found } from "./found.ts";
+import type { Survey } from "./survey.ts";
+
+export function refusalFor(reason: Reason, survey: Survey): UsageError {
+  const { files, data, facts, problem } = survey;
+  const source = sourceOf(survey);
+  const keep = howToKeep(survey);
+  const goal = source === undefined ? "start empty" : `load ${describe(source)}`;
+  const load = `To ${goal} instead, run \`${commandToLoad(survey)}\`.`;
+  const restore = `To keep kvnode's data, restore ${data} from a copy of a stopped node.`;
+  const isRdbRemoved = currentFormat(facts) === "rdb" && facts.rdb.state === "removed";
+  const rdb = join(files.directory, files.dbFilename);
+  const removed = isRdbRemoved ? `${rdb} was` : `The append-only files in ${files.directory} were`;
+  const sentences: Record<Reason, string> = {
+    foreign:
+      `${source?.path} was restored or written by another program, and may lack writes that ` +
+      `are in ${data}. ${keep}`,
+    removed: `${removed} removed, but ${data} has writes that were not saved there. ${keep}`,
+    marked:
+      `kvnode has marked ${source?.tail?.path}, because the append-only files lack later ` +
+      `writes. ${facts.data === "intact" ? keep : restore}`,
+    damaged: `${problem}. ${restore}`,
+    unsaved:
+      `${data} has writes that ${rdb} lacks, and is not used without the directive save or ` +
+      "appendonly. To keep them, start and stop kvnode once with its earlier configuration.",
+  };
+  return new UsageError(`${sentences[reason]} ${load}`);
+}
+
+/** Removing files that can't be loaded would empty the node, so this offers its earlier data. */
+export function failedLoad(error: UsageError, survey: Survey): UsageError {
+  const { data, persistence } = survey.facts;
+  if (data !== "intact" || persistence === "none") return error;
+  return new UsageError(`${error.message} ${howToKeep(survey)}`);
+}
+
+function howToKeep({ keepPath }: Survey): string {
+  return `To keep kvnode's data, run \`touch ${shellWord(keepPath)}\`.`;
+}
+
+/** For a start that keeps writes which `save` lacks. `copy` is the folder with a copy of it. */
+export function howToChooseSave(survey: Survey, save: Found, copy: string | undefined): string {
+  const { files, data } = survey;
+  const how =
+    copy === undefined
+      ? `put your copy of it in place, and run \`${moveAside(data)}\``
+      : `and run \`cp -R ${shellWord(`${copy}/.`)} ${shellWord(files.directory)} && ` +
+        `${moveAside(data)}\``;
+  return (
+    `kvnode keeps the writes in ${data}, which are newer than ${describe(save)}. ` +
+    `To return to that save instead, stop kvnode, ${how}.`
+  );
+}
+
+/** What a start without a data directory would load. */
+function sourceOf({ files, found }: Survey): Found | undefined {
+  return (files.appendOnly ? found.aof : undefined) ?? found.rdb;
+}
+
+function commandToLoad(survey: Survey): string {
+  const tail = sourceOf(survey)?.tail;
+  const accept = tail?.isMarked ? [`truncate -s ${tail.end} ${shellWord(tail.path)}`] : [];
+  const move = survey.facts.data === "none" ? [] : [moveAside(survey.data)];
+  return [...accept, ...move].join(" && ");
+}
+
+function moveAside(data: string): string {
+  return `mv ${shellWord(data)} ${shellWord(stamped(`${data}-`))}`;
+}
+
+/** A copy may have a new file time, so the stamp comes first, unless Redis has appended writes. */
+function describe({ path, stamp, tail }: Found): string {
+  const stampMs = tail === undefined || tail.end === 0 ? stamp?.unixMs : undefined;
+  const ageMs = Date.now() - (stampMs ?? statSync(path).mtimeMs);
+  return `${path} (saved ${duration(Math.max(0, ageMs))} ago)`;
+}

@@ -1,0 +1,72 @@
+/** The copies of Redis's files that kvnode keeps. No number of restarts can multiply them. */
+import { statfsSync, statSync } from "node:fs";
+import { dirname, join, relative } from "node:path";
+import type { Logger } from "#base/logging/log.ts";
+import type { FileSettings } from "../file-settings.ts";
+import { disk, namesIn, stamped } from "./disk.ts";
+import { type Found, find } from "./found.ts";
+
+export const COPY_DRAFT = "temp-kvnode-originals";
+const ORIGINALS = "kvnode-originals-";
+const LAST_SAVE = "kvnode-last-save";
+/** An optional copy must leave room for the two drafts of the next save, and for the commit log. */
+const ROOM = { copies: 4, bytes: 32 * 1024 * 1024 };
+
+export function originalsIn({ directory }: FileSettings): string[] {
+  return namesIn(directory).flatMap((it) => (it.startsWith(ORIGINALS) ? join(directory, it) : []));
+}
+
+/** Copies the files to a new folder, unless one has them all. Resolves to whether it did. */
+export async function preserve(files: FileSettings, all: readonly Found[], logger: Logger) {
+  if (all.length === 0) return false;
+  for (const folder of originalsIn(files)) if (await holds(folder, files, all)) return false;
+  const directory = stamped(join(files.directory, ORIGINALS));
+  await copyTo(directory, files, all);
+  logger.info("redis.files_preserved", { directory });
+  return true;
+}
+
+/** Replaces the one copy of the last save. Resolves to its folder, unless there is no room. */
+export async function keepLastSave(files: FileSettings, save: Found): Promise<string | undefined> {
+  const folder = join(files.directory, LAST_SAVE);
+  if (await holds(folder, files, [save])) return folder;
+  await disk.remove(folder);
+  const bytes = save.paths.reduce((sum, path) => sum + statSync(path).size, 0);
+  const { bavail, bsize } = statfsSync(files.directory);
+  if (bavail * bsize < ROOM.copies * bytes + ROOM.bytes) return undefined;
+  await copyTo(folder, files, [save]);
+  return folder;
+}
+
+async function holds(directory: string, files: FileSettings, all: readonly Found[]) {
+  for (const { format, checksum } of all) {
+    const copy = await find({ ...files, directory }, format).catch(() => undefined);
+    if (copy?.checksum !== checksum) return false;
+  }
+  return true;
+}
+
+/** Redis could use the folder as its `dir`, because the copy has no marker. */
+async function copyTo(folder: string, { directory }: FileSettings, all: readonly Found[]) {
+  const draft = join(directory, COPY_DRAFT);
+  const folders = new Set([draft]);
+  try {
+    await disk.remove(draft);
+    for (const { paths, tail } of all) {
+      for (const path of paths) {
+        const copy = join(draft, relative(directory, path));
+        folders.add(dirname(copy));
+        await disk.makeDirectory(dirname(copy));
+        await disk.copy(path, copy);
+        if (path === tail?.path && tail.isMarked) await disk.truncate(copy, tail.end);
+        await disk.sync(copy);
+      }
+    }
+    for (const each of folders) await disk.sync(each);
+    await disk.rename(draft, folder);
+    await disk.sync(directory);
+  } catch (error) {
+    await disk.remove(draft).catch(() => {});
+    throw error;
+  }
+}

@@ -1,0 +1,23 @@
+/** The auxiliary field by which a save says when kvnode made it; see ../DESIGN.md. */
+
+export interface Stamp {
+  /** A random ID of the node's run, in hexadecimal digits. */
+  readonly run: string;
+  /** The sequence number of the newest write in the save. */
+  readonly sequence: number;
+  readonly unixMs: number;
+}
+
+/** How much of a file's start `stampIn` needs. */
+export const HEAD_BYTES = 256;
+/** One byte of length precedes each string. */
+const STAMP = /\xfa.kvnode-save.([\da-f]+) (\d+) (\d+);/s;
+
+export function toFields({ run, sequence, unixMs }: Stamp): Record<string, string> {
+  return { "kvnode-save": `${run} ${sequence} ${unixMs};` };
+}
+
+export function stampIn(head: Buffer): Stamp | undefined {
+  const [, run, sequence, unixMs] = STAMP.exec(head.toString("latin1")) ?? [];
+  return run ? { run, sequence: Number(sequence), unixMs: Number(unixMs) } : undefined;
+}

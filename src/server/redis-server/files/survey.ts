@@ -1,0 +1,91 @@
+/** Reads the facts from which a start decides; see ../DESIGN.md. */
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { crc32 } from "node:zlib";
+import { attempt } from "#base/attempt.ts";
+import { DATA_FOLDER, DATABASE_FILE } from "#base/data-names.ts";
+import type { StorageError } from "#core/contracts/interfaces/storage.ts";
+import { logPathsOf } from "#core/storage/data-directory.ts";
+import { MARKS } from "../../serving/marks.ts";
+import { type FileSettings, persists } from "../file-settings.ts";
+import type { Facts, FileState } from "./decide.ts";
+import { type Format, type Found, find, formatOf, locate } from "./found.ts";
+import type { Ledger } from "./ledger.ts";
+
+export const KEEP_PREFIX = "kvnode.keep-";
+
+export interface Survey {
+  readonly files: FileSettings;
+  /** The path of the data directory, and its ledger. */
+  readonly data: string;
+  readonly ledger: Ledger;
+  /** It may lack foreign files that Redis would not load. */
+  readonly found: Readonly<Record<Format, Found | undefined>>;
+  /** The file by which the operator prefers kvnode's data to exactly these files. */
+  readonly keepPath: string;
+  /** Whether the data directory is that of a killed node, or a copy from a running one. */
+  readonly wasRunning: boolean;
+  /** What is wrong with the data directory, as a sentence without a period. */
+  readonly problem: string | undefined;
+  readonly facts: Facts;
+}
+
+/** `failure` is the damage that an attempt to open the data directory has found. */
+export async function takeSurvey(files: FileSettings, ledger: Ledger, failure?: StorageError) {
+  const data = join(files.directory, DATA_FOLDER);
+  const database = join(data, DATABASE_FILE);
+  const found = await findBoth(files, ledger);
+  const { rdb, aof } = found;
+  const keepPath = join(data, KEEP_PREFIX + crc32(`${rdb?.checksum} ${aof?.checksum}`));
+  const parts = { files, data, ledger, found, keepPath };
+  const outdated = whyOlderThanSave(parts, ledger.contents.sequence ?? 0);
+  const damage = failure?.damage ?? (outdated === undefined ? undefined : "mismatch");
+  const nosave = existsSync(join(data, MARKS.nosave)) ? "nosave" : undefined;
+  const factsOf = (format: Format) => ({
+    state: stateOf(format, parts),
+    covers: ledger.covers(format) || (ledger.isUnused && !ledger.owns(found[format])),
+  });
+  const facts: Facts = {
+    persistence: persists(files) ? formatOf(files) : "none",
+    data: existsSync(database) ? (damage ?? "intact") : "none",
+    choice: existsSync(keepPath) ? "keep" : nosave,
+    rdb: factsOf("rdb"),
+    aof: factsOf("aof"),
+    isMarked: aof?.tail?.isMarked ?? false,
+    isRdbLatest: rdb?.stamp !== undefined && rdb.stamp.unixMs >= (aof?.stamp?.unixMs ?? 0),
+  };
+  const wasRunning = [`${database}-wal`, ...logPathsOf(database)].some(existsSync);
+  return { ...parts, wasRunning, problem: failure?.problem ?? outdated, facts } satisfies Survey;
+}
+
+type Parts = Pick<Survey, "files" | "data" | "ledger" | "found">;
+
+/** Undefined unless the ledger's run has saved a write with a higher sequence number than this. */
+export function whyOlderThanSave({ files, data, ledger, found }: Parts, sequence: number) {
+  const { run, wasMember } = ledger.contents;
+  const save = found[formatOf(files)];
+  if (wasMember || save?.stamp === undefined || save.stamp.run !== run) return undefined;
+  return save.stamp.sequence > sequence ? `${data} is older than ${save.path}` : undefined;
+}
+
+/** Files that Redis would not read must neither stop nor delay the start. */
+async function findBoth(files: FileSettings, ledger: Ledger): Promise<Survey["found"]> {
+  const required = (format: Format) => find(files, format, ledger.contents.own);
+  const optional = (format: Format) => required(format).catch(() => undefined);
+  if (!files.appendOnly) {
+    const aof = ledger.records("aof") ? await optional("aof") : undefined;
+    return { rdb: await required("rdb"), aof };
+  }
+  const aof = await required("aof");
+  return { rdb: await (aof === undefined ? required("rdb") : optional("rdb")), aof };
+}
+
+function stateOf(format: Format, { files, ledger, found }: Parts): FileState {
+  const { version, wasMember, ignoresAof = true } = ledger.contents;
+  if (ledger.owns(found[format])) return "own";
+  if (attempt(() => locate(files, format)) === undefined) {
+    return ledger.records(format) && version > 1 && !wasMember ? "removed" : "absent";
+  }
+  if (found[format] === undefined) return format === "aof" ? "ignored" : "absent";
+  return format === "aof" && ignoresAof && !ledger.records("aof") ? "ignored" : "foreign";
+}

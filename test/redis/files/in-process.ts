@@ -1,0 +1,37 @@
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { countingLogger, silentLogger } from "#base/logging/log.ts";
+import { systemClock } from "#base/scheduling/system-clock.ts";
+import { readConfig } from "#server/redis-server/config/read.ts";
+import { parseArguments } from "#server/redis-server/config/syntax.ts";
+import { translate } from "#server/redis-server/config/translate.ts";
+import { serveWithFiles } from "#server/redis-server/files/serve.ts";
+import { toRdb } from "../../support/data/rdb-files.ts";
+import { runCommands } from "../../support/data/redis-dataset.ts";
+import { freePort, HOST } from "../../support/processes/free-port.ts";
+
+export function launch(directory: string, flags: string[] = []) {
+  const port = freePort();
+  const args = ["--bind", HOST, "--port", `${port}`, "--dir", directory, ...flags];
+  const translation = translate(readConfig(parseArguments(args), undefined), {});
+  const [started, stops] = [Promise.withResolvers<unknown>(), Promise.withResolvers<void>()];
+  const embedder = { started: started.resolve, stops: stops.promise };
+  const logger = countingLogger(silentLogger, systemClock);
+  const input = { ...translation, configured: translation.settings, logger, embedder };
+  const ended = serveWithFiles(input, translation.files, translation);
+  const stop = () => Promise.try(stops.resolve).then(() => ended);
+  const ask = async (command: string) => (await runCommands(port, [command.split(" ")]))[0];
+  const ready = Promise.race([started.promise, ended]);
+  return { port, ask, stop, ready, ended, [Symbol.asyncDispose]: stop };
+}
+
+export async function start(directory: string, flags?: string[]) {
+  const node = launch(directory, flags);
+  await node.ready;
+  return node;
+}
+
+export function putRdb(directory: string, keys: readonly string[]): void {
+  const common = { kind: "string", db: 0, expiresAtMs: undefined, value: "1" } as const;
+  writeFileSync(join(directory, "dump.rdb"), toRdb(keys.map((key) => ({ ...common, key }))));
+}
