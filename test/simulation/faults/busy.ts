@@ -64,7 +64,8 @@ export function keepBusy(world: SimulatedWorld, process: Process, load: Load) {
   const { gate, clock } = process;
   const { commandMs, clients, work = "reported", reconnects } = load;
   const scheduler = clock.scheduler;
-  const watch = new TurnWatch(clock, reporterOf(world, process, work === "reported"));
+  const reporter = reporterOf(world, process, work === "reported");
+  const watch = new TurnWatch(clock, reporter);
   const checkSilence = silenceCheck(world, process, commandMs);
   const busy = { commands: 0, isOver: false, end };
   LOADS.getOrInsert(process, []).push(busy);
@@ -99,7 +100,10 @@ export function keepBusy(world: SimulatedWorld, process: Process, load: Load) {
     watch.tick();
     checkSilence();
     busy.isOver = running === 0 && clock.longWork.phase === "idle";
-    if (busy.isOver) stopTicking();
+    if (!busy.isOver) return;
+    stopTicking();
+    // A real process has one watch. Here, that of an overlapping load may have ended the phase.
+    reporter.stop();
   });
   for (let client = 0; client < running; client++) gate.run(() => send(new Account()));
   return busy;

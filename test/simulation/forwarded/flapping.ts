@@ -36,7 +36,9 @@ export function playFlappingLink(
   const { seed, replicationTimeoutMs } = parameters;
   if (!parameters.forwarded.flaps || world.violation) return;
   // The guarantee allows long commands to add to a response time.
-  world.pollUntil(() => !processes.some(isAffectedByLoad), LOADS_MS);
+  if (!world.pollUntil(() => !processes.some(isAffectedByLoad), LOADS_MS)) {
+    world.broken("progress", "a node still reports long commands after its clients have left");
+  }
   const random = createStream(seed, "flapping link");
   const limitMs = responseMsMaxOf(parameters);
   const victim = pick(random, processes);
