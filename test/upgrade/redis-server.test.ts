@@ -1,6 +1,6 @@
 /** This release starts on a directory that `kvnode redis-server` of an earlier release has used. */
 import { describe, expect, test } from "bun:test";
-import { renameSync } from "node:fs";
+import { renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { dumpServer, fillServer } from "../support/data/redis-dataset.ts";
 import {
@@ -75,4 +75,13 @@ describe.if(isAvailable).each(FORMATS)("a directory of redis-server 0.8 with %s"
     expect(await node.ask("GETDEL newer")).toBe("1");
     expect(await dumpServer(node.port)).toEqual(dump);
   });
+});
+
+test.if(isAvailable)("files that were removed under 0.8 do not empty the node", async () => {
+  const directory = newDirectory();
+  await visit(directory, ["SET a 1"], { command: commandOf(VERSION) });
+  rmSync(join(directory, "dump.rdb"));
+  expect(await visit(directory, ["GET a"], { signal: "SIGKILL" })).toEqual(["1"]);
+  expect(await visit(directory, ["GET a"])).toEqual(["1"]);
+  expect(await visit(directory, ["GET a"], REDIS)).toEqual(["1"]);
 });
