@@ -12,7 +12,11 @@ import { disk } from "#server/redis-server/files/disk.ts";
 import { LoadBatch } from "#server/redis-server/files/load-batch.ts";
 import { readRdbFile } from "../../support/data/rdb-files.ts";
 import { dumpServer, runCommands } from "../../support/data/redis-dataset.ts";
-import { foldersIn, redisFilesIn } from "../../support/processes/beside-files.ts";
+import {
+  foldersIn,
+  redisFilesIn,
+  start as startProcess,
+} from "../../support/processes/beside-files.ts";
 import { HOST } from "../../support/processes/free-port.ts";
 import { SEED } from "../../support/runner/seed.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../support/runner/temporary-directory.ts";
@@ -245,7 +249,7 @@ test("a full cache saves the keys that it evicts during the save, and loads them
 });
 
 test("a full node names the limit as its configuration does", async () => {
-  await using node = await start(newDirectory(), ["--maxmemory", "4mb"]);
+  await using node = await startProcess(newDirectory(), ["--maxmemory", "4mb"]);
   const filled = writePages(node.port, "page", 600);
   await expect(filled).rejects.toThrow(/OOM .* its maxmemory of 4MiB; .* raise maxmemory\.$/);
 });
