@@ -5,7 +5,7 @@ import { resolve } from "node:path";
 import { attempt } from "#base/attempt.ts";
 import { NotAllowed, SettingError } from "../../config/setting.ts";
 import { ALIASES, HARMLESS, HARMLESS_LISTS, HONORED, UNSAFE } from "./directives.ts";
-import { type Arguments, type Line, linesOfFile, quotePath } from "./syntax.ts";
+import { type Arguments, type Line, linesOfFile, quotePath, SECRET, splitWords } from "./syntax.ts";
 import { BYTES } from "./values.ts";
 
 type Honored = typeof HONORED;
@@ -23,9 +23,6 @@ export interface RedisConfig {
   readonly ignored: Set<string>;
 }
 
-/** A word after one of these may be the rest of a password, so no error repeats it. */
-const SECRET = /^(requirepass|user|rename-command|\w+auth|.*-pass)$/;
-
 /** Throws SettingError. `input` is what standard input holds, if the arguments ask for it. */
 export function readConfig(args: Arguments, input?: Buffer, directory = "."): RedisConfig {
   const reader = new Reader(resolve(directory));
@@ -35,7 +32,7 @@ export function readConfig(args: Arguments, input?: Buffer, directory = "."): Re
   return reader.finish();
 }
 
-export function readLines(path: string): Line[] {
+export function readLines(path: string, split = splitWords): Line[] {
   let content: Buffer;
   try {
     content = readFileSync(path);
@@ -47,7 +44,7 @@ export function readLines(path: string): Line[] {
       `${quotePath(path)} can't be read (${code}): ${advice} and its permissions.`,
     );
   }
-  return linesOfFile(content, path);
+  return linesOfFile(content, path, split);
 }
 
 /** Turns what `parse` refuses into a sentence that says where it is. */
@@ -145,6 +142,7 @@ class Reader {
 
   #unknown(name: string, place: string): SettingError {
     const [, word = "", rest] = /^([a-z][a-z_.-]{0,60}(?==|$))?(=)?/.exec(name) ?? [];
+    // A word after a password may be the rest of it.
     const isShown = word !== "" && !SECRET.test(this.#previous);
     const advice = rest
       ? "separate the name and its value with a space"

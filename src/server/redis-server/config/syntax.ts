@@ -14,7 +14,12 @@ export interface Line {
 /** A bare start, and then at most one quoted part, which ends the word. */
 const WORD = /([^ \t\r\n"']*)(?:"((?:\\.|[^"\\])*)"|'((?:\\'|[^'])*)')?(?:[ \t\r\n]+|$)/sy;
 const ESCAPES: Readonly<Record<string, string>> = { n: "\n", r: "\r", t: "\t", b: "\b", a: "\x07" };
+/** A carriage return before an ACL rule is left over from a variable of a Windows file. */
+const LINE_END = /\r*\n|\r(?! +(?:[~&%+>-]|all|reset|on\b))/;
 const BYTE_ORDER_MARK = /^\xef\xbb\xbf/;
+
+/** The directives whose values may hold a password. */
+export const SECRET = /^(requirepass|user|rename-command|\w+auth|.*-pass)$/i;
 
 export function toBytes(text: string): string {
   return Buffer.from(text).toString("latin1");
@@ -51,20 +56,33 @@ function withoutEscapes(text: string): string {
   );
 }
 
+/** Redis splits a line of an `aclfile` only at spaces, so quotes and backslashes are literal. */
+export function splitAclWords(line: string, place: string): string[] {
+  const words = line.match(/[^ \t\r](?:[^ ]*[^ \t\r])?/g) ?? [];
+  const [keyword = "", name = "", ...rules] = words;
+  // Release 0.8 read this file like a configuration. Lines that only make sense that way keep their
+  // meaning, above all one that locks the default user.
+  const isConfiguration =
+    `${keyword}${name}`.includes("\t") ||
+    /^["']default["']$/.test(name) ||
+    rules.some((rule) => /^["']|^[\w+@-]+\t/.test(rule));
+  return isConfiguration ? splitWords(line, place) : words;
+}
+
 /** Leaves out comments and empty lines. */
-export function linesOfFile(content: Buffer, name: string): Line[] {
+export function linesOfFile(content: Buffer, name: string, split = splitWords): Line[] {
   if (content.includes(0)) {
     throw new SettingError(`${name} is not a text file in UTF-8: save it in that encoding.`);
   }
   return content
     .toString("latin1")
-    .split(/\r*\n|\r/)
+    .split(LINE_END)
     .flatMap((written, at) => {
       // Files that were concatenated have a byte order mark in the middle.
       const line = written.replace(BYTE_ORDER_MARK, "");
       if (/^[ \t]*(#|$)/.test(line)) return [];
       const place = `line ${at + 1} of ${name}`;
-      return { words: splitWords(line, place), place };
+      return { words: split(line, place), place };
     });
 }
 
@@ -72,12 +90,15 @@ export interface Arguments {
   readonly file: string | undefined;
   readonly readsInput: boolean;
   readonly options: readonly Line[];
+  /** The indexes of the arguments that may hold a password. */
+  readonly secrets: ReadonlySet<number>;
 }
 
 /** Reads `[FILE] [--name value…]… [-]`. The `-` may also come first. */
 export function parseArguments(args: readonly string[]): Arguments {
   const file = args[0]?.startsWith("-") ? undefined : args[0];
   const options: { words: string[]; place: string }[] = [];
+  const secrets = new Set<number>();
   let readsInput = false;
   for (const [at, arg] of args.entries()) {
     if (at === 0 && file !== undefined) continue;
@@ -98,6 +119,8 @@ export function parseArguments(args: readonly string[]): Arguments {
           "options such as --port 6379.",
       );
     }
+    const [name = "", ...values] = options.at(-1)?.words ?? [];
+    if ((SECRET.test(name) && values.length > 0) || /\s--\w/.test(arg)) secrets.add(at);
   }
-  return { file, readsInput, options };
+  return { file, readsInput, options, secrets };
 }

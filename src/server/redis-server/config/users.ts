@@ -8,7 +8,7 @@ import { resolve } from "node:path";
 import { NotAllowed } from "../../config/setting.ts";
 import type { User } from "../../config/settings.ts";
 import { parseAt, type RedisConfig, readLines } from "./read.ts";
-import { toText } from "./syntax.ts";
+import { splitAclWords, toText } from "./syntax.ts";
 
 /** What a role allows anyway, so that these rules may accompany it. */
 const WITH_READ = /^\+(@(read|connection|transaction)|ping|echo|info|select|hello|auth|time)$/;
@@ -34,7 +34,8 @@ export function usersOf(
   const { aclfile, requirepass, dir } = values;
   const channels = values["acl-pubsub-default"] === "allchannels" ? ["*"] : [];
   const users = new Map<string, User | undefined>();
-  for (const { words, place } of [...lines, ...(aclfile ? readLines(resolve(dir, aclfile)) : [])]) {
+  const inFile = aclfile ? readLines(resolve(dir, aclfile), splitAclWords) : [];
+  for (const { words, place } of [...lines, ...inFile]) {
     parseAt("The user", place, () => {
       const [keyword = "", name = "", ...rules] = words;
       if (!/^user$/i.test(keyword) || !/^[^\0 ]+$/.test(name)) {

@@ -218,6 +218,26 @@ test("users keep their names and passwords, and get a role and a prefix", () => 
   expect([anonymous, find("x"), find("c")?.name]).toEqual([undefined, undefined, "watcher"]);
 });
 
+test.each([
+  ["user a on >it's", "it's"],
+  ['user a on >"plum"', '"plum"'],
+  ['user a on >p"\\x41\\n#', 'p"\\x41\\n#'],
+  ["# it's a comment\r\n\t user a  on\t >p\tq", "p\tq"],
+  ["user a on >plum\r", "plum"],
+  ["user a on >à", "\xc3\xa0"],
+  // Redis refuses these, but release 0.8 accepted them.
+  ['user a on ">two plums"', "two plums"],
+  ["user\ta\ton\t>plum", "plum"],
+])("%j in an aclfile sets the password %j", (start, password) => {
+  const { find } = logins(["--aclfile", file("words.acl", `${start} ~* +@all\r\n`)]);
+  expect(find(password, "a")?.role).toBe("admin");
+});
+
+test("quotes around its name in an aclfile do not leave the default user open", () => {
+  const acl = file("locked.acl", 'user "default" off');
+  expect(logins(["--aclfile", acl]).anonymous).toBeUndefined();
+});
+
 describe("the environment", () => {
   test("counts only with the prefix, and without what others put there", () => {
     const { settings, ignored } = run("", {
