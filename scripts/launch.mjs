@@ -97,6 +97,10 @@ const child = spawn(bun, [...FLAGS, findProgram(), ...process.argv.slice(2)], {
   stdio: findDescriptors(),
   env: { ...process.env, KVNODE_CALLED: "npx kvnode" },
 });
+// The program hides the passwords among its own arguments, but this process has a copy of them.
+if (process.argv.slice(2).some((arg) => /^(redis|valkey)-server$|^[^:]*:.*@/s.test(arg))) {
+  process.title = "kvnode-launcher";
+}
 child.once("error", (error) => {
   console.error(`kvnode: cannot start ${bun}: ${error.message}`);
   process.exitCode = FAULT;

@@ -5,6 +5,7 @@ import { resolve } from "node:path";
 import { attempt } from "#base/attempt.ts";
 import { DATA_FOLDER } from "#base/data-names.ts";
 import { CommandError } from "#base/exit-code.ts";
+import { hideArguments } from "#base/hide-arguments.ts";
 import { writeLine } from "#base/logging/log-output.ts";
 import { useTerms } from "#base/terms.ts";
 import { adviceForOtherData } from "../config/other-data.ts";
@@ -34,6 +35,7 @@ const READY = "* Ready to accept connections";
 export async function runRedisServer(args: readonly string[], self: readonly string[]) {
   const { env } = process;
   const parsed = parseArguments(args);
+  hideArguments(args, (_, at) => parsed.secrets.has(at));
   const input = parsed.readsInput ? Buffer.from(await Bun.stdin.arrayBuffer()) : undefined;
   const config = readConfig(parsed, input);
   useTerms(termsOf(config.values, env));

@@ -5,6 +5,7 @@ import { Command, CommanderError } from "commander";
 import { succeeds } from "#base/attempt.ts";
 import { KvError } from "#base/errors.ts";
 import { CommandEnd, CommandError, EXIT, EXIT_HELP, UsageError } from "#base/exit-code.ts";
+import { hideArguments } from "#base/hide-arguments.ts";
 import { adviceForArguments } from "#server/config/redis-habits.ts";
 import { quoteGiven, SettingError, withoutPasswords } from "#server/config/setting.ts";
 import packageJson from "../../../package.json" with { type: "json" };
@@ -19,6 +20,9 @@ export interface ProgramParts {
   readonly serveAsRedis: ServeAsRedis;
   loadOtherCommands(program: Command): Promise<void>;
 }
+
+/** No flag takes a secret, but a URL of etcd or Redis may contain one. Its scheme is optional. */
+const URL_WITH_PASSWORD = /^[^:]*:.*@/s;
 
 const FIRST_STEPS = `
 First steps:
@@ -70,6 +74,7 @@ export async function runProgram(parts: ProgramParts, args: readonly string[]): 
       return EXIT.ok;
     }
     refuseLostBytes(args);
+    hideArguments(args, (arg) => URL_WITH_PASSWORD.test(arg));
     refuseUnknownCommand(program, args[0]);
     await program.parseAsync([...args], { from: "user" });
     return EXIT.ok;

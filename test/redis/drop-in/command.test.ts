@@ -160,6 +160,41 @@ test.if(KVNODE_COMMAND.length === 1)("it runs under the names of Redis and Valke
   expect(await ask(node.port, "PING")).toEqual([PONG]);
 });
 
+const commandLineOf = (pid: number) =>
+  fs.readFileSync(`/proc/${pid}/cmdline`, "utf8").replaceAll("\0", " ");
+
+test("passwords leave the command line, and are in no crash report", async () => {
+  const line =
+    `--REQUIREPASS é${PASSWORD} --save '' '--masterauth ${PASSWORD}' --hz 10 ` +
+    `--user app on '>${PASSWORD}' '~*' +@all --tls-client-key-file-pass --${PASSWORD}`;
+  const program = `sh -c 'ulimit -c 0; exec "$@"' sh ${KVNODE_IN_SHELL} redis-server`;
+  const node = await start(line, { env: { BUN_ENABLE_CRASH_REPORTING: "0" } }, program);
+  expect(commandLineOf(node.pid)).not.toContain(PASSWORD);
+  expect(commandLineOf(node.pid)).toContain("* --hz 10 --user *");
+  const logins = [`AUTH \xc3\xa9${PASSWORD}`, `AUTH app ${PASSWORD}`];
+  expect(await ask(node.port, ...logins)).toEqual([OK, OK]);
+  const { stderr } = await node.stop("SIGILL");
+  expect(stderr).toContain("--hz");
+  expect(stderr).not.toContain(PASSWORD);
+});
+
+test.if(has("node"))("passwords leave the command line of the npm launcher", async () => {
+  const program = `node ${join(import.meta.dir, "../../../scripts/launch.mjs")} redis-server`;
+  const launcher = await start(`--requirepass ${PASSWORD} --save ''`, {}, program);
+  const [, info = ""] = await ask(launcher.port, `AUTH ${PASSWORD}`, "INFO server");
+  expect(commandLineOf(launcher.pid)).not.toContain(PASSWORD);
+  expect(commandLineOf(Number(/process_id:(\d+)/.exec(info)?.[1]))).not.toContain(PASSWORD);
+});
+
+test("a password in a URL leaves the command line of kvnode serve", async () => {
+  const flags = `--role controller --host 127.0.0.1 --port ${freePort()} --controller-store`;
+  const url = `http://root:${PASSWORD}@127.0.0.1:${freePort()}`;
+  const node = startKvnode(["serve", ...flags.split(" "), url], { cwd: directory() });
+  started.push(node);
+  await node.until(() => node.stdout() !== "");
+  expect(commandLineOf(node.pid)).toEndWith(`${flags} ${"*".repeat(url.length)} `);
+});
+
 test("a wrong configuration exits with 2 and one sentence in Redis's terms", async () => {
   const { port } = await start("--save ''");
   const cases = [
@@ -286,11 +321,13 @@ test("maxmemory holds about as many values as in Redis, and INFO shows its use",
 test("a daemon serves when the command returns, and has a pidfile and a logfile", async () => {
   const [port, cwd] = [freePort(), directory()];
   const stdin = `daemonize yes\nbind 127.0.0.1\nport ${port}\npidfile pid\nlogfile log`;
-  const result = await runKvnode(["redis-server", "-"], { cwd, stdin });
+  const result = await runKvnode(["redis-server", "--requirepass", PASSWORD, "-"], { cwd, stdin });
   const pid = Number(fs.readFileSync(join(cwd, "pid")));
   try {
     expect(result).toEqual({ code: 0, stdout: "", stderr: "" });
-    expect(await ask(port, "INFO server")).toEqual([expect.stringContaining(`process_id:${pid}`)]);
+    const replies = await ask(port, `AUTH ${PASSWORD}`, "INFO server");
+    expect(replies).toEqual([OK, expect.stringContaining(`process_id:${pid}`)]);
+    expect(commandLineOf(pid)).not.toContain(PASSWORD);
     fs.renameSync(join(cwd, "log"), join(cwd, "log.1"));
   } finally {
     process.kill(pid, "SIGTERM");
