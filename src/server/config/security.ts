@@ -35,6 +35,7 @@ export function resolveSecurity(parsed: Parsed, host: string): SecuritySettings 
   }
   return {
     tls: Object.fromEntries(PATHS.flatMap((name) => (parsed[name] ? [[name, parsed[name]]] : []))),
+    tlsPolicy: {},
     requiresTls: TLS_LINKS === undefined ? TLS_CERT !== undefined : TLS_LINKS === "required",
     tokensFile: parsed.TOKENS_FILE,
     credentials: "token",

@@ -27,8 +27,7 @@ export interface Computed {
 export interface RedisPlace {
   readonly host: string;
   readonly port: number;
-  /** The oldest version of TLS that it accepts. Without one, it is plain. */
-  readonly tls?: "1.2" | "1.3";
+  readonly tls?: true;
   /** It is skipped if the machine lacks the address. */
   readonly isOptional: boolean;
   /** Whether an IPv6 address excludes IPv4, which may then have a listener of its own. */
@@ -45,9 +44,25 @@ export interface User {
   readonly hashes: readonly string[] | undefined;
 }
 
+/** How the handshakes on a node's TLS ports differ from the runtime's defaults. */
+export interface TlsPolicy {
+  readonly refusesTls12?: boolean;
+  readonly refusesTls13?: boolean;
+  /** The ciphers of TLS 1.2, in OpenSSL's syntax. */
+  readonly ciphers?: string | undefined;
+  readonly prefersOwnCiphers?: boolean;
+  /** Whether every connection needs a full handshake. */
+  readonly forgetsSessions?: boolean;
+  /** PEM certificates that are trusted like those in TLS_CLIENT_CA. */
+  readonly clientAuthorities?: string | undefined;
+  /** Whether a client may present no certificate. One that it presents must still be trusted. */
+  readonly isCertificateOptional?: boolean;
+}
+
 export interface SecuritySettings {
   /** The paths of the TLS files that are configured. */
   readonly tls: Partial<Record<"TLS_CERT" | "TLS_KEY" | "TLS_CA" | "TLS_CLIENT_CA", string>>;
+  readonly tlsPolicy: TlsPolicy;
   /** Whether the nodes that this one connects to must use TLS. */
   readonly requiresTls: boolean;
   readonly tokensFile: string | undefined;
@@ -70,6 +85,12 @@ export interface ReplicaSettings {
   readonly requestTimeoutMs: number | undefined;
   /** Where Redis clients connect. Undefined for HOST and REDIS_PORT, with the node's TLS. */
   readonly redisPlaces: readonly RedisPlace[] | undefined;
+  /** An idle Redis connection is closed after this time. 0 leaves it open. */
+  readonly redisIdleSeconds: number;
+  /** TCP probes a silent Redis connection after this time. 0 turns the probes off. */
+  readonly redisKeepAliveSeconds: number;
+  /** The limit on one subscriber's unsent messages. */
+  readonly subscriberBytesMax: number;
   /** What CONFIG GET reports beyond or instead of the values that it derives, as bytes. */
   readonly redisParameters: Readonly<Record<string, string>>;
   /** What `maxmemory` and `used_memory` count on the Redis port. */

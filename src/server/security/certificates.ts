@@ -1,6 +1,6 @@
 /** Validates the TLS files at startup, and reloads them whenever they change and are valid. */
 
-import { createPrivateKey, X509Certificate } from "node:crypto";
+import { constants, createPrivateKey, X509Certificate } from "node:crypto";
 import { createSecureContext } from "node:tls";
 import { attempt } from "#base/attempt.ts";
 import type { Cancel } from "#base/clock.ts";
@@ -9,6 +9,7 @@ import { TRUST_INTERMEDIATES } from "#base/net/tls-failure.ts";
 import { Owner } from "#base/scheduling/owner.ts";
 import { systemClock } from "#base/scheduling/system-clock.ts";
 import { named } from "#base/terms.ts";
+import type { TlsPolicy } from "../config/settings.ts";
 import { type CertificateFile, ExpiryWatch } from "./certificate-expiry.ts";
 import { type FileText, pollFiles } from "./poll-files.ts";
 
@@ -28,8 +29,11 @@ export interface ServerTls {
   readonly cert: string;
   readonly key: string;
   readonly ca?: string;
-  readonly requestCert?: true;
-  readonly rejectUnauthorized?: true;
+  readonly requestCert?: boolean;
+  /** If it is false, whoever requests a certificate must check it. */
+  readonly rejectUnauthorized?: boolean;
+  readonly ciphers?: string;
+  readonly secureOptions?: number;
 }
 
 /** A TLS file is unusable. `message` names the file and explains how to fix it. */
@@ -41,13 +45,15 @@ export class CertificateDateError extends CertificateError {}
 export class Certificates implements Disposable {
   readonly expiry: ExpiryWatch;
   readonly #logger: Logger;
+  readonly #policy: TlsPolicy;
   readonly #clock = new Owner(systemClock);
   readonly #listeners: ((tls: ServerTls) => void)[] = [];
   #material: TlsMaterial | undefined;
   #cancelRetry: Cancel | undefined;
 
   /** Throws CertificateError if the files are unusable. */
-  constructor(paths: TlsPaths, logger: Logger) {
+  constructor(paths: TlsPaths, logger: Logger, policy: TlsPolicy = {}) {
+    this.#policy = policy;
     this.#logger = logger;
     this.expiry = new ExpiryWatch(this.#clock, logger);
     if (Object.keys(paths).length === 0) return;
@@ -60,10 +66,14 @@ export class Certificates implements Disposable {
 
   /** Undefined if this node has no certificate. Client checks also accept the nodes' CA. */
   get server(): ServerTls | undefined {
-    const { own, authority = "", clientAuthority } = this.material;
-    if (own === undefined || clientAuthority === undefined) return own;
-    const ca = `${clientAuthority}\n${authority}`;
-    return { ...own, ...TRUST_INTERMEDIATES, ca, requestCert: true, rejectUnauthorized: true };
+    const { own, authority, clientAuthority } = this.material;
+    if (own === undefined) return undefined;
+    const { clientAuthorities, isCertificateOptional } = this.#policy;
+    const tls = { ...own, ...restrictionsOf(this.#policy) };
+    if ((clientAuthority ?? clientAuthorities) === undefined) return tls;
+    const ca = [clientAuthority, clientAuthorities, authority].filter(Boolean).join("\n");
+    const rejectUnauthorized = !isCertificateOptional;
+    return { ...tls, ...TRUST_INTERMEDIATES, ca, requestCert: true, rejectUnauthorized };
   }
 
   onRenewal(renew: (tls: ServerTls) => void): void {
@@ -108,6 +118,16 @@ export class Certificates implements Disposable {
       ...fileOf(paths.TLS_CLIENT_CA, clientAuthority, true),
     ]);
   }
+}
+
+function restrictionsOf(policy: TlsPolicy): Pick<ServerTls, "ciphers" | "secureOptions"> {
+  const { ciphers } = policy;
+  const secureOptions =
+    (policy.refusesTls12 ? constants.SSL_OP_NO_TLSv1_2 : 0) |
+    (policy.refusesTls13 ? constants.SSL_OP_NO_TLSv1_3 : 0) |
+    (policy.prefersOwnCiphers ? constants.SSL_OP_CIPHER_SERVER_PREFERENCE : 0) |
+    (policy.forgetsSessions ? constants.SSL_OP_NO_TICKET : 0);
+  return { ...(ciphers && { ciphers }), ...(secureOptions !== 0 && { secureOptions }) };
 }
 
 /** Empty if there is no such file, or it can't be used. */

@@ -24,9 +24,9 @@ export type Security = ReturnType<typeof startSecurity>;
 
 /** Also secures this process's outgoing connections from now on. Throws CertificateError. */
 export function startSecurity(configured: CommonSettings, logger: Logger, port: () => number) {
-  const { tls, requiresTls, tokensFile, users, peerSecrets } = configured.security;
+  const { tls, tlsPolicy, requiresTls, tokensFile, users, peerSecrets } = configured.security;
   const stack = new DisposableStack();
-  const certificates = stack.use(new Certificates(tls, logger));
+  const certificates = stack.use(new Certificates(tls, logger, tlsPolicy));
   const tokens = tokensFile ? stack.use(new Tokens(tokensFile, logger)) : users && loginsOf(users);
   // With only tokens, nodes must still be distinguished from clients, so they use the empty secret.
   const secrets = peerSecrets ?? (tokens && [""]);

@@ -5,8 +5,11 @@ import { connect } from "node:net";
 import { networkInterfaces } from "node:os";
 import { dirname, join } from "node:path";
 import { text } from "node:stream/consumers";
-import { attempt } from "#base/attempt.ts";
+import type { ConnectionOptions, TLSSocket } from "node:tls";
+import { attempt, succeeds as returns } from "#base/attempt.ts";
 import { ALIASES, HARMLESS, HONORED, UNSAFE } from "#server/redis-server/config/directives.ts";
+import { checkIgnored, WARNED } from "#server/redis-server/config/ignored.ts";
+import { Credentials } from "../../support/processes/credentials.ts";
 import { freePort } from "../../support/processes/free-port.ts";
 import {
   isGone,
@@ -76,9 +79,30 @@ for (const reference of Object.keys(REFERENCES) as Reference[]) {
   test.if(hasReference(reference))(`each directive of ${reference} is in a list`, async () => {
     const [reply = ""] = await ask(await nodes.reference(reference), "CONFIG GET *");
     const names = reply.split("\r\n").filter((_, at) => at % 4 === 2);
-    const known = [...Object.keys({ ...HONORED, ...UNSAFE }), ...ALIASES.keys(), ...HARMLESS];
+    const known = [
+      ...Object.keys({ ...HONORED, ...UNSAFE, ...WARNED }),
+      ...ALIASES.keys(),
+      ...HARMLESS,
+    ];
     expect(names.length).toBeGreaterThan(150);
     expect(names.filter((name) => !known.includes(name))).toEqual([]);
+  });
+
+  test.if(hasReference(reference))(`${reference} agrees on what hides an option`, async () => {
+    using wire = new Wire(await nodes.reference(reference));
+    const wrong: string[] = [];
+    for (const name of [...HARMLESS, ...Object.keys(WARNED)]) {
+      const value = (await wire.ask(["CONFIG", "GET", name])).split("\r\n")[4];
+      if (value === undefined) continue;
+      const accepts = (text: string) => returns(() => checkIgnored(name, [text]));
+      const hiding = `${value || "a"} --requirepass ${PASSWORD}`;
+      const reply = await wire.ask(["CONFIG", "SET", name, hiding]);
+      // Another name in the list may be an alias of this one.
+      await wire.ask(["CONFIG", "SET", name, value]);
+      const isRefused = reply !== OK && !reply.includes("immutable");
+      if (!accepts(value) || (isRefused && accepts(hiding))) wrong.push(name);
+    }
+    expect(wrong).toEqual([]);
   });
 }
 
@@ -245,6 +269,90 @@ test("tls-port asks for a certificate beside a plain port, and renews its own", 
   for (const host of ["127.0.0.1", "127.0.0.2"]) {
     expect(await ping({ ...own, host, servername: "renewed.test" })).toBe(PONG);
   }
+});
+
+/** Returns a function that pings over TLS, and returns the cipher, or false if it is refused. */
+async function startWithTls({ tls, authority }: Credentials, line: string) {
+  const files = `--tls-cert-file ${tls.TLS_CERT} --tls-key-file ${tls.TLS_KEY}`;
+  const { port } = await start(`--save '' --port 0 --tls-port $PORT ${files} ${line}`);
+  return async (options: ConnectionOptions) => {
+    using wire = new Wire(port, { ca: authority.cert, ...options });
+    return (await wire.ask("PING")) === PONG && (wire.socket as TLSSocket).getCipher().name;
+  };
+}
+
+test("an optional certificate must be from the CA file or the CA directory", async () => {
+  const create = () => new Credentials(directory());
+  const [own, listed, foreign, hashed] = [create(), create(), create(), directory()];
+  fs.writeFileSync(join(hashed, "0123abcd.0"), listed.authority.cert);
+  fs.writeFileSync(join(hashed, "unhashed.pem"), foreign.authority.cert);
+  const authorities = `--tls-ca-cert-file ${own.tls.TLS_CA} --tls-ca-cert-dir ${hashed}`;
+  const ping = await startWithTls(own, `--tls-auth-clients optional ${authorities}`);
+  for (const maxVersion of ["TLSv1.2", "TLSv1.3"] as const) {
+    const admits = async (pair: object) => Boolean(await ping({ ...pair, maxVersion }));
+    expect({
+      none: await admits({}),
+      own: await admits(own.issue()),
+      listed: await admits(listed.issue()),
+      foreign: await admits(foreign.issue()),
+      expired: await admits(own.issue({ notAfter: new Date(Date.now() - 60_000) })),
+    }).toEqual({ none: true, own: true, listed: true, foreign: false, expired: false });
+  }
+});
+
+test("clients get only the allowed protocols and ciphers, in the server's order", async () => {
+  const ping = await startWithTls(
+    new Credentials(directory()),
+    "--tls-auth-clients no --tls-protocols TLSv1.2 --tls-ciphers 'CHACHA20:AES256:!CBC' " +
+      "--tls-prefer-server-ciphers yes",
+  );
+  expect(await ping({ ciphers: "AES256:CHACHA20" })).toBe("ECDHE-ECDSA-CHACHA20-POLY1305");
+  expect(await ping({ ciphers: "AES128:ECDHE-ECDSA-AES256-SHA" })).toBe(false);
+  expect(await ping({ minVersion: "TLSv1.3" })).toBe(false);
+});
+
+test("timeout closes idle clients, but none that waits, listens or is still sending", async () => {
+  const [{ TLS_CERT, TLS_KEY }, tlsPort] = [nodes.credentials.tls, freePort()];
+  const tls = `--tls-port ${tlsPort} --tls-cert-file ${TLS_CERT} --tls-key-file ${TLS_KEY}`;
+  const env = { KVNODE_IDLE_TIMEOUT: "200s" };
+  const { port } = await start(`--timeout 2 --save '' ${tls} --tls-auth-clients no`, { env });
+  using subscriber = new Wire(port);
+  using monitor = new Wire(port);
+  using blocked = new Wire(port);
+  using sender = new Wire(port);
+  await subscriber.oneByOne(["HELLO 3", "SUBSCRIBE news"]);
+  await monitor.ask("MONITOR");
+  const popped = blocked.ask("BLPOP jobs 0");
+  expect(await monitor.reply()).toContain("BLPOP");
+  await sender.send("ECHO a");
+  using silent = new Wire(port);
+  using withoutHandshake = new Wire(tlsPort);
+  using former = new Wire(port);
+  await former.oneByOne(["SUBSCRIBE news", "UNSUBSCRIBE"]);
+  const areClosed = async () => {
+    await sender.send(" ");
+    return [silent, withoutHandshake, former].every(({ socket }) => socket.closed);
+  };
+  await waitUntil(areClosed, { what: "the idle clients to be closed" });
+  await sender.send("\r\n");
+  expect(await sender.reply()).toBe(bulk("a"));
+  expect(await sender.ask("CONFIG GET timeout")).toEndWith(bulk("2"));
+  expect(await sender.ask("INFO clients")).toContain("connected_clients:4\r\n");
+  await sender.oneByOne(["PUBLISH news a", "RPUSH jobs b"]);
+  expect(await subscriber.reply()).toEndWith(bulk("a"));
+  expect(await popped).toEndWith(bulk("b"));
+});
+
+test("a subscriber is dropped at the configured limit of its output", async () => {
+  const node = await start("--client-output-buffer-limit pubsub 1mb 0 0 --save ''");
+  using subscriber = new Wire(node.port);
+  using publisher = new Wire(node.port);
+  await subscriber.ask("SUBSCRIBE news");
+  subscriber.socket.pause();
+  const publish = ["PUBLISH", "news", "x".repeat(1024 ** 2)];
+  await node.until(async () => (await publisher.ask(publish)) === ":0\r\n");
+  await node.untilPrinted("subscriber.dropped");
+  expect(node.stdout()).toContain("more than 1MiB behind");
 });
 
 const OTHER_IP = Object.values(networkInterfaces())

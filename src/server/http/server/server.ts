@@ -96,7 +96,8 @@ export function listen<Data>(options: ListenOptions<Data>): Listeners<Server<Dat
         hostname: host,
         port,
         reusePort,
-        ...(tls && { tls }),
+        // This server can't check an optional certificate, so it asks for none.
+        ...(tls && { tls: { ...tls, requestCert: tls.rejectUnauthorized ?? false } }),
         development: false,
         idleTimeout: idleSeconds(options),
         maxRequestBodySize: REQUEST_BYTES_MAX,

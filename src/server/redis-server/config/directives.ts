@@ -1,6 +1,6 @@
 /**
- * Every directive of Redis 6 to 8 and Valkey 7 to 9, in three lists: honored, unsafe to ignore, and
- * harmless. Any other name is an error.
+ * Every directive of Redis 6 to 8 and Valkey 7 to 9, in four lists: honored, unsafe to ignore,
+ * ignored with a warning (in ignored.ts), and harmless. Any other name is an error.
  */
 
 import { LAST_DATABASE } from "#base/databases.ts";
@@ -17,12 +17,15 @@ import {
   NEW_PATH,
   one,
   parseBind,
+  parseOutputLimits,
   parseSaveRules,
   parseShutdownFlags,
   SIZE,
   TEXT,
   YES_OR_NO,
 } from "./values.ts";
+
+const SECONDS = integer(0, 2 ** 31 - 1);
 
 /** The last occurrence counts, except for those that read.ts collects. */
 export const HONORED = {
@@ -33,6 +36,9 @@ export const HONORED = {
   unixsocketperm: MODE,
   "protected-mode": YES_OR_NO,
   maxclients: integer(1),
+  timeout: SECONDS,
+  "tcp-keepalive": SECONDS,
+  "client-output-buffer-limit": parseOutputLimits,
 
   requirepass: BYTES,
   user: (values: readonly string[]) => values,
@@ -44,8 +50,13 @@ export const HONORED = {
   "tls-cert-file": TEXT,
   "tls-key-file": TEXT,
   "tls-ca-cert-file": TEXT,
+  "tls-ca-cert-dir": TEXT,
   "tls-auth-clients": choice("yes", "no", "optional"),
   "tls-protocols": parseProtocols,
+  "tls-ciphers": TEXT,
+  "tls-ciphersuites": TEXT,
+  "tls-prefer-server-ciphers": YES_OR_NO,
+  "tls-session-caching": YES_OR_NO,
 
   dir: one(parseDirectory),
   dbfilename: FILE_NAME,
@@ -110,48 +121,51 @@ export const UNSAFE: Readonly<Record<string, Unsafe>> = {
   },
   "tls-key-file-pass": { unless: /^$/, advice: "remove the key's passphrase with openssl pkey" },
   "tls-auth-clients-user": { unless: /^off$/i, advice: "let the clients log in with AUTH" },
+  "gopher-enabled": { unless: /^no$/i, advice: "remove it, and read the keys with a Redis client" },
+  "socket-mark-id": {
+    unless: /^0$/,
+    advice: "remove it, and let the firewall match the port or the user instead",
+  },
+  "import-mode": { unless: /^no$/i, advice: "remove it, and copy the data with kvnode import" },
+  "locale-collate": {
+    unless: /^(C(\.[\w-]+)?|POSIX|)$/,
+    advice: "remove it if SORT and scripts may compare strings by their bytes",
+  },
   "rdma-port": { unless: /^0$/, advice: "connect to port or unixsocket instead" },
 };
 
-/** These take several values. Every other harmless directive takes one. */
-export const HARMLESS_LISTS = namesIn(`
-  client-output-buffer-limit latency-tracking-info-percentiles oom-score-adj-values rdma-bind
-`);
-
 /**
- * They tune what kvnode does in its own way, or apply only together with an unsafe directive. A
- * write is always synced, so `appendfsync` is among them.
+ * Ignoring them changes no data, no access and no availability. They tune what kvnode does in its
+ * own way, or apply only together with an unsafe directive. A write is always synced, so
+ * `appendfsync` is among them.
  */
 export const HARMLESS = namesIn(`
   {hash,zset}-max-{listpack,ziplist}-{entries,value} list-max-{listpack,ziplist}-size
   list-max-ziplist-{entries,value} list-compress-depth set-max-intset-entries
   set-max-listpack-{entries,value} stream-node-max-{bytes,entries} hll-sparse-max-bytes
   stream-idmp-{duration,maxsize} array-{slice-size,sparse-kmax,sparse-kmin} hash-seed
-  vset-force-single-threaded-execution locale-collate sanitize-dump-payload
+  vset-force-single-threaded-execution sanitize-dump-payload
 
   activedefrag active-defrag-{cycle-max,cycle-min,cycle-us,ignore-bytes,max-scan-fields}
   active-defrag-threshold-{lower,upper} active-expire-effort activerehashing jemalloc-bg-thread
   lazyfree-lazy-{eviction,expire,server-del,user-del,user-flush} lfu-{decay-time,log-factor}
-  lazyexpire-nested-arbitrary-keys maxmemory-{clients,eviction-tenacity,samples}
+  lazyexpire-nested-arbitrary-keys maxmemory-{eviction-tenacity,samples}
   tracking-table-max-keys key-memory-histograms
 
   hz dynamic-hz io-threads io-threads-{do-reads,always-active} events-per-io-thread lookahead
   prefetch-batch-max-size min-io-threads-avoid-copy-reply reply-copy-avoidance-enabled
   min-string-size-avoid-copy-reply{,-threaded} {aof-rewrite,bgsave,bio,server}-cpulist
-  {aof_rewrite,bgsave,bio,server}_cpulist disable-thp oom-score-adj
+  {aof_rewrite,bgsave,bio,server}_cpulist disable-thp oom-score-adj-values
 
-  timeout tcp-{backlog,keepalive} client-query-buffer-limit max-new-{,tls-}connections-per-cycle
-  bind-source-addr socket-mark-id mptcp rdma-{completion-vector,rx-size} gopher-enabled
-  shutdown-timeout availability-zone extended-redis-compatibility import-mode
+  tcp-backlog max-new-{,tls-}connections-per-cycle mptcp rdma-{bind,completion-vector,rx-size}
+  bind-source-addr shutdown-timeout availability-zone extended-redis-compatibility
 
-  tls-{ca-cert-dir,ciphers,ciphersuites,cluster,dh-params-file,prefer-server-ciphers,replication}
-  tls-client-{cert-file,key-file,key-file-pass} tls-session-{cache-size,cache-timeout,caching}
-  tls-auto-reload-interval
+  tls-{auto-reload-interval,cluster,replication,session-cache-size}
+  tls-client-{cert-file,key-file,key-file-pass}
 
-  appendfsync no-appendfsync-on-rewrite auto-aof-rewrite-{min-size,percentage} rdbchecksum
-  aof-{disable-auto-gc,rewrite-incremental-fsync,timestamp-enabled,use-rdb-preamble} rdbcompression
-  aof-load-corrupt-tail-max-size rdb-{del-sync-files,key-save-delay,save-incremental-fsync}
-  aof-load-broken{,-max-size} rdb-version-check stop-writes-on-bgsave-error key-load-delay
+  appendfsync no-appendfsync-on-rewrite auto-aof-rewrite-{min-size,percentage} rdbcompression
+  aof-{disable-auto-gc,load-broken-max-size,rewrite-incremental-fsync,use-rdb-preamble}
+  rdb-{del-sync-files,key-save-delay,save-incremental-fsync,version-check} key-load-delay
   loading-process-events-interval-bytes
 
   {master,primary}{auth,user} min-{replicas,slaves}-max-lag propagation-error-behavior
@@ -171,15 +185,14 @@ export const HARMLESS = namesIn(`
   cluster-slot-migration-{handoff-max-lag-bytes,log-max-len,max-archived-tasks}
   cluster-slot-migration-{sync-buffer-drain-timeout,write-pause-timeout}
 
-  always-show-logo set-proc-title proc-title-template syslog-{enabled,facility,ident}
-  log-{format,timestamp-format} hide-user-data-from-log ignore-warnings acllog-max-len
+  always-show-logo set-proc-title proc-title-template syslog-{facility,ident}
+  log-{format,timestamp-format} ignore-warnings acllog-max-len
   crash-{log,memcheck}-enabled use-exit-on-panic watchdog-period debug-context
   latency-{monitor-threshold,tracking} slowlog-{max-len,entry-max-argc,entry-max-string-len}
   commandlog-{large-reply,large-request,slow-execution}-max-len
-  commandlog-{reply,request}-larger-than
-  enable-{debug-assert,debug-command,module-command,protected-configs}
-  lua-{enable-deprecated-api,enable-insecure-api,replicate-commands}
-`).union(HARMLESS_LISTS);
+  commandlog-{reply,request}-larger-than latency-tracking-info-percentiles
+  enable-debug-assert lua-replicate-commands
+`);
 
 /** Expands braces as a shell does. */
 function namesIn(text: string): ReadonlySet<string> {
@@ -211,10 +224,11 @@ function parsePolicy(value: string) {
   throw new NotAllowed("expected a policy such as noeviction, allkeys-lru or volatile-ttl");
 }
 
-/** Returns whether clients may use TLS 1.2. Older versions are never offered. */
-function parseProtocols(values: readonly string[]): boolean {
+/** Returns the names in lower case, or undefined for the default. */
+function parseProtocols(values: readonly string[]): string[] | undefined {
   const names = listOf(values).map((name) => name.toLowerCase());
-  if (names.length === 0 || names.includes("tlsv1.2")) return true;
-  if (names.includes("tlsv1.3")) return false;
+  if (names.length === 0) return undefined;
+  const areKnown = names.every((name) => /^tlsv1(\.[123])?$/.test(name));
+  if (areKnown && names.some((name) => name >= "tlsv1.2")) return names;
   throw new NotAllowed("expected TLSv1.2, TLSv1.3 or both");
 }

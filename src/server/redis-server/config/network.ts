@@ -6,9 +6,10 @@ import { isLoopback, isLoopbackHost } from "#base/loopback.ts";
 import { named } from "#base/terms.ts";
 import { checkSocketPath } from "../../config/paths.ts";
 import { SettingError } from "../../config/setting.ts";
-import type { GroupNodeSettings, RedisPlace, User } from "../../config/settings.ts";
+import type { GroupNodeSettings, RedisPlace, TlsPolicy, User } from "../../config/settings.ts";
 import type { Parsed } from "../../config/table.ts";
 import { parseAt, type RedisConfig, type Values } from "./read.ts";
+import { tlsFilesOf } from "./tls.ts";
 import { type BindAddress, parseBind } from "./values.ts";
 import type { Variables } from "./variables.ts";
 
@@ -21,7 +22,7 @@ export function networkOf(
   isMember: boolean,
 ): Parsed {
   const { port, bind = [], unixsocket, unixsocketperm, dir } = values;
-  const network: Parsed = values["tls-port"] ? tlsOf(values, isMember) : {};
+  const network: Parsed = values["tls-port"] ? tlsFilesOf(values, own, isMember) : {};
   if (port !== undefined) network.REDIS_PORT = port || undefined;
   if (unixsocketperm) network.REDIS_SOCKET_MODE = unixsocketperm;
   if (unixsocket) {
@@ -34,19 +35,6 @@ export function networkOf(
   return network;
 }
 
-function tlsOf(values: RedisConfig["values"], isMember: boolean): Parsed {
-  const path = (name: `tls-${"cert" | "key" | "ca-cert"}-file`, otherwise = "") => {
-    if (values[name]) return resolve(values.dir, values[name]);
-    throw new SettingError(`tls-port needs ${name}: set it to a PEM file${otherwise}.`);
-  };
-  const tls: Parsed = { TLS_CERT: path("tls-cert-file"), TLS_KEY: path("tls-key-file") };
-  if ((values["tls-auth-clients"] ?? "yes") === "yes") {
-    tls.TLS_CLIENT_CA = path("tls-ca-cert-file", ", or set tls-auth-clients to no");
-  }
-  if (isMember && values["tls-ca-cert-file"]) tls.TLS_CA = path("tls-ca-cert-file");
-  return tls;
-}
-
 export function bindOf({ bind }: Values, own: Variables, host: string): readonly BindAddress[] {
   return (
     bind ?? (own.HOST === undefined ? EVERYWHERE : [{ written: host, host, isOptional: false }])
@@ -54,11 +42,10 @@ export function bindOf({ bind }: Values, own: Variables, host: string): readonly
 }
 
 export function placesOf(values: Values, bind: readonly BindAddress[], port = 0): RedisPlace[] {
-  const { "tls-port": tlsPort = 0, "tls-protocols": allowsTls12 = true } = values;
+  const { "tls-port": tlsPort = 0 } = values;
   if (tlsPort !== 0 && tlsPort === port) {
     throw new SettingError("port and tls-port are the same: set port to 0 to serve only TLS.");
   }
-  const tls = allowsTls12 ? "1.2" : "1.3";
   // In Redis, an IPv6 address never includes IPv4.
   const at = (number: number, setting: string) => ({
     port: number,
@@ -67,7 +54,9 @@ export function placesOf(values: Values, bind: readonly BindAddress[], port = 0)
   });
   return bind.flatMap(({ host, isOptional }): RedisPlace[] => [
     ...(port === 0 ? [] : [{ host, isOptional, ...at(port, named("REDIS_PORT")) }]),
-    ...(tlsPort === 0 ? [] : [{ host, isOptional, ...at(tlsPort, "tls-port"), tls } as const]),
+    ...(tlsPort === 0
+      ? []
+      : [{ host, isOptional, ...at(tlsPort, "tls-port"), tls: true } as const]),
   ]);
 }
 
@@ -76,11 +65,13 @@ interface Exposure {
   /** The value of `protected-mode`. */
   readonly protects: boolean;
   readonly isMember: boolean;
+  readonly tlsPolicy: TlsPolicy;
   /** The Redis ports, and the HTTP port if there is one. */
   readonly ports: readonly Pick<RedisPlace, "host" | "tls">[];
 }
 
-export function accessOf(node: GroupNodeSettings, { users, protects, isMember, ports }: Exposure) {
+export function accessOf(node: GroupNodeSettings, exposure: Exposure) {
+  const { users, protects, isMember, tlsPolicy, ports } = exposure;
   const { tokensFile, tls } = node.security;
   if (users !== undefined && tokensFile !== undefined) {
     throw new SettingError(
@@ -89,8 +80,10 @@ export function accessOf(node: GroupNodeSettings, { users, protects, isMember, p
   }
   const admitsAll = users?.some(({ name, hashes }) => name === "default" && !hashes) ?? !tokensFile;
   const isProtected = protects && admitsAll;
+  const needsCertificate =
+    (tls.TLS_CLIENT_CA ?? tlsPolicy.clientAuthorities) && !tlsPolicy.isCertificateOptional;
   const isExposed = (port: Exposure["ports"][number]) =>
-    !isLoopbackHost(port.host) && !(port.tls && tls.TLS_CLIENT_CA);
+    !isLoopbackHost(port.host) && !(port.tls && needsCertificate);
   const hasPassword = (users ?? tokensFile) !== undefined;
   return {
     isProtected,

@@ -33,6 +33,7 @@ export function parametersOf({ values }: RedisConfig, { node, files, bind, prote
     "tls-port": values["tls-port"] ?? 0,
     bind: bind.map(({ written }) => written).join(" "),
     unixsocket: path(node.redisSocket),
+    "tcp-keepalive": values["tcp-keepalive"] ?? node.redisKeepAliveSeconds,
     "protected-mode": protects,
     "busy-reply-threshold": node.scriptTimeoutMs,
     loglevel: values.loglevel ?? "notice",

@@ -4,9 +4,11 @@ import { globSync, readFileSync, realpathSync, statSync } from "node:fs";
 import { resolve } from "node:path";
 import { attempt } from "#base/attempt.ts";
 import { NotAllowed, SettingError } from "../../config/setting.ts";
-import { ALIASES, HARMLESS, HARMLESS_LISTS, HONORED, UNSAFE } from "./directives.ts";
+import { ALIASES, HARMLESS, HONORED, UNSAFE } from "./directives.ts";
+import { checkIgnored, WARNED } from "./ignored.ts";
 import { type Arguments, type Line, linesOfFile, quotePath, SECRET, splitWords } from "./syntax.ts";
-import { BYTES } from "./values.ts";
+
+const OUTPUT_LIMITS = "client-output-buffer-limit";
 
 type Honored = typeof HONORED;
 
@@ -20,7 +22,8 @@ export interface RedisConfig {
   readonly paths: string[];
   readonly users: Line[];
   readonly disabledCommands: string[];
-  readonly ignored: Set<string>;
+  /** The last value of each directive that has no effect. */
+  readonly ignored: Map<string, string>;
 }
 
 /** Throws SettingError. `input` is what standard input holds, if the arguments ask for it. */
@@ -70,7 +73,7 @@ class Reader {
       paths: [],
       users: [],
       disabledCommands: [],
-      ignored: new Set(),
+      ignored: new Map(),
     };
   }
 
@@ -105,18 +108,19 @@ class Reader {
 
   #apply(name: string, line: Line): void {
     const values = line.words.slice(1);
+    const text = values.join(" ");
     const unsafe = Object.hasOwn(UNSAFE, name) ? UNSAFE[name] : undefined;
     if (Object.hasOwn(HONORED, name)) {
       this.#honor({ [name]: HONORED[name as keyof Honored](values) }, line);
-    } else if (unsafe && !(values.length > 0 && unsafe.unless?.test(values.join(" ")))) {
-      this.#unsafe.set(name, `${name} in ${line.place} is not supported: ${unsafe.advice}.`);
-    } else if (unsafe || HARMLESS.has(name)) {
-      if (!unsafe && !HARMLESS_LISTS.has(name)) BYTES(values);
-      // Otherwise a missing value would hide the next option, which may be a password.
-      if (values[0]?.startsWith("--") && !SECRET.test(name))
-        throw new NotAllowed("give it a value");
+    } else if (unsafe && !(values.length > 0 && unsafe.unless?.test(text))) {
+      const refusal = `${name} in ${line.place} is not supported: ${unsafe.advice}.`;
+      // A later line may turn the directive off, but would not bring back an option that it took.
+      if (/(^|\s)--\w/.test(text)) throw new SettingError(refusal);
+      this.#unsafe.set(name, refusal);
+    } else if (unsafe || HARMLESS.has(name) || Object.hasOwn(WARNED, name)) {
+      if (!unsafe) checkIgnored(name, values);
       this.#unsafe.delete(name);
-      this.#config.ignored.add(name);
+      this.#config.ignored.set(name, text);
     } else {
       throw this.#unknown(name, line.place);
     }
@@ -124,12 +128,13 @@ class Reader {
 
   #honor(given: Values, line: Line): void {
     const { values, users, disabledCommands } = this.#config;
-    const { include, dir, save, user, "rename-command": disabled } = given;
+    const { include, dir, save, user, "rename-command": disabled, [OUTPUT_LIMITS]: limits } = given;
     if (include !== undefined) this.#include(include);
     else if (dir !== undefined) values.dir = resolve(values.dir, dir);
     else if (save?.length) values.save = [...(values.save ?? []), ...save];
     else if (user !== undefined) users.push(line);
     else if (disabled !== undefined) disabledCommands.push(disabled);
+    else if (limits !== undefined) values[OUTPUT_LIMITS] = { ...values[OUTPUT_LIMITS], ...limits };
     else Object.assign(values, given);
   }
 

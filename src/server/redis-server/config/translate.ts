@@ -7,12 +7,15 @@ import { type ReadSettings, readSettings } from "../../config/read-settings.ts";
 import { type Environment, SettingError } from "../../config/setting.ts";
 import type { GroupNodeSettings } from "../../config/settings.ts";
 import type { Parsed, SettingName } from "../../config/table.ts";
-import { limitsOf, SCRIPT_MS, valueLimitOf } from "./limits.ts";
 import { DEFAULT_SAVE_RULES, type FileSettings, persists, stopModeOf } from "../file-settings.ts";
+import { clientLimitsOf } from "./clients.ts";
+import { notesOnIgnored } from "./ignored.ts";
+import { limitsOf, SCRIPT_MS, valueLimitOf } from "./limits.ts";
 import { accessOf, bindOf, DEFAULT_PORT, networkOf, placesOf } from "./network.ts";
 import { parametersOf } from "./parameters.ts";
 import type { RedisConfig } from "./read.ts";
 import { DIRECTIVE_OF } from "./terms.ts";
+import { tlsPolicyOf } from "./tls.ts";
 import { usersOf } from "./users.ts";
 import { isProtectedByDefault, PREFIX, readVariables, type Variables } from "./variables.ts";
 
@@ -37,8 +40,7 @@ export function translate(config: RedisConfig, env: Environment, terminal = fals
   const isMember = Boolean(own.MEMBERS ?? own.FOLLOWERS) || /follower/i.test(own.ROLE ?? "");
   const opensHttp = isMember || own.PORT !== undefined;
   const files = { ...filesOf(values), hasMaxMemory: Boolean(values.maxmemory || own.MAX_MEMORY) };
-  const ignored = [...config.ignored].join(", ");
-  const notes = ignored === "" ? [] : [`These directives have no effect: ${ignored}.`];
+  const notes = notesOnIgnored(config.ignored);
   const preset = {
     ...networkOf(values, own, isMember),
     ...limitsOf(values, availableMemory(), notes),
@@ -61,9 +63,11 @@ export function translate(config: RedisConfig, env: Environment, terminal = fals
   }
   const users = usersOf(config, notes);
   const protects = values["protected-mode"] ?? isProtectedByDefault(env);
-  const http = { host: node.host, ...(node.security.tls.TLS_CERT && ({ tls: "1.2" } as const)) };
+  const http = { host: node.host, ...(node.security.tls.TLS_CERT && ({ tls: true } as const)) };
   const ports = opensHttp ? [...places, http] : places;
-  const { isProtected, isOpen, peerSecrets } = accessOf(node, { users, protects, isMember, ports });
+  const tlsPolicy = tlsPolicyOf(values, own, notes);
+  const exposure = { users, protects, isMember, tlsPolicy, ports };
+  const { isProtected, isOpen, peerSecrets } = accessOf(node, exposure);
   const effective = { node, files: isMember ? undefined : files, bind, protects };
   const parameters = parametersOf(config, effective);
   const disabledCommands = [...new Set([...node.disabledCommands, ...config.disabledCommands])];
@@ -75,9 +79,17 @@ export function translate(config: RedisConfig, env: Environment, terminal = fals
       members: isMember || node.port === 0 ? node.members : [node.address],
       redisPort: places[0]?.port,
       disabledCommands: disabledCommands.sort(),
-      security: { ...node.security, credentials: "password", users, isOpen, peerSecrets },
+      security: {
+        ...node.security,
+        credentials: "password",
+        users,
+        isOpen,
+        peerSecrets,
+        tlsPolicy,
+      },
       opensHttp,
       isProtected,
+      ...clientLimitsOf(values, node, notes),
       redisPlaces: places,
       redisParameters: parameters,
       reportedMemory: "data",

@@ -97,6 +97,23 @@ export function parseShutdownFlags(values: readonly string[]): readonly Shutdown
   return flags.length > 0 ? flags : ["default"];
 }
 
+/** By class of clients. A limit that is turned off is infinite. */
+type OutputLimits = Partial<Record<string, Record<"hardBytes" | "softBytes", number>>>;
+
+export function parseOutputLimits(values: readonly string[]): OutputLimits {
+  const words = listOf(values);
+  const limits: OutputLimits = {};
+  const toBytes = (word: string) => SIZE([word]) || Number.POSITIVE_INFINITY;
+  for (let at = 0; at < words.length; at += 4) {
+    const [kind = "", hard = "", soft = "", seconds = ""] = words.slice(at);
+    if (!/^(normal|replica|slave|pubsub)$/i.test(kind) || !/^\d+$/.test(seconds)) {
+      throw new NotAllowed("expected a class, two sizes and seconds, such as pubsub 32mb 8mb 60");
+    }
+    limits[kind.toLowerCase()] = { hardBytes: toBytes(hard), softBytes: toBytes(soft) };
+  }
+  return limits;
+}
+
 export interface BindAddress {
   readonly written: string;
   readonly host: string;

@@ -81,6 +81,8 @@ export class Connection {
   #chunk: TextBytes | undefined;
   #busy = false;
   #killed = false;
+  /** Traffic resets this, and the next check sets it, so that no request reads the clock. */
+  #idleSinceMs: number | undefined;
   #hasDroppedInput = false;
   #abandonAtMs = Number.POSITIVE_INFINITY;
 
@@ -112,7 +114,17 @@ export class Connection {
     return this.#busy;
   }
 
+  /** Must be called periodically. A client that waits for the node or for messages is not idle. */
+  idleSinceMs(nowMs: number): number {
+    const { input, subscriber, server } = this.client;
+    const listens = (subscriber?.count ?? 0) > 0 || server.monitors.has(this.client);
+    if (this.#busy || input.isWaiting || listens) this.#idleSinceMs = undefined;
+    else this.#idleSinceMs ??= nowMs;
+    return this.#idleSinceMs ?? nowMs;
+  }
+
   received(bytes: Buffer): void {
+    this.#idleSinceMs = undefined;
     if (this.client.quits || this.#hasDroppedInput) return;
     if (this.#chunk !== undefined) this.#feedParser();
     // This turn serves other connections too, so it belongs to the node.
@@ -173,7 +185,10 @@ export class Connection {
 
   write(bytes: Reply): number {
     const taken = this.#socket.write(bytes);
-    if (taken > 0) this.client.server.counts.sentBytes += taken;
+    if (taken > 0) {
+      this.client.server.counts.sentBytes += taken;
+      this.#idleSinceMs = undefined;
+    }
     return taken;
   }
 

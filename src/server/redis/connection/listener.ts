@@ -1,6 +1,5 @@
 /** The listeners on the node's Redis port and Unix socket. */
 
-import { constants } from "node:crypto";
 import type { Socket, SocketHandler, TCPSocketListener, UnixSocketListener } from "bun";
 import { poll } from "#base/clock.ts";
 import { isLoopbackHost } from "#base/loopback.ts";
@@ -8,6 +7,7 @@ import { Listeners, PortError } from "#base/net/listeners.ts";
 import { FIRST_RESERVED } from "#base/net/open-files.ts";
 import { freezeReceiveBuffer } from "#base/net/shared-port.ts";
 import { listenWithMode } from "#base/net/unix-socket.ts";
+import { Owner } from "#base/scheduling/owner.ts";
 import { named } from "#base/terms.ts";
 import type { RedisCounts } from "#core/contracts/interfaces/service.ts";
 import type { RedisPlace } from "../../config/settings.ts";
@@ -21,15 +21,14 @@ import { Connection, type Turn } from "./connection.ts";
 
 /** How long the listener with the old certificate stays open for handshakes in progress. */
 const DRAIN_MS = 10_000;
-/** Idle connections stay open, as in Redis. TCP keep-alive probes start after this time. */
-const KEEP_ALIVE_MS = 60_000;
+const IDLE_CHECK_EVERY_MS = 500;
 /**
  * The runtime reads up to half of this at once, before a connection can be paused. Connections for
  * which the budget has no such room keep a small buffer in the OS, which limits each read.
  */
 const FULL_READ_BYTES = 1024 * 1024;
 
-const TLS = { tls: "1.2" } as const;
+const TLS = { tls: true } as const;
 
 type Data = Connection | undefined;
 
@@ -41,6 +40,7 @@ export interface RedisListenerOptions extends RedisParts {
   readonly isProtected: boolean;
   readonly redisSocket: string | undefined;
   readonly redisSocketMode: number;
+  readonly redisKeepAliveSeconds: number;
   readonly certificates: Certificates;
   /** How long a connection may stay open without a required TLS handshake or token. */
   readonly idleTimeoutMs: number;
@@ -55,6 +55,8 @@ export class RedisListener {
   readonly #unix: UnixSocketListener<Data> | undefined;
   readonly #connections = new Set<Connection>();
   readonly #turn: Turn = { readers: [], writers: [] };
+  readonly #checking: Owner;
+  #idleCheckedAtMs = Number.NEGATIVE_INFINITY;
 
   /** Starts listening. Throws PortError or SocketFileError on failure. */
   constructor(options: RedisListenerOptions) {
@@ -62,6 +64,9 @@ export class RedisListener {
     this.#options = options;
     this.#server = { ...options, monitors: new Set() };
     serveClientList(this.#server);
+    const { clock } = options;
+    this.#checking = new Owner(clock);
+    clock.scheduler.checks.every(this.#checking, IDLE_CHECK_EVERY_MS, () => this.#closeIdle());
     if (redisSocket !== undefined) this.#unix = this.#listenAt(redisSocket);
     if (redisPort === undefined) return;
     try {
@@ -113,8 +118,21 @@ export class RedisListener {
   }
 
   close(): void {
+    this.#checking.end();
     this.#unix?.stop(true);
     for (const each of this.#listeners) void each.stop(true);
+  }
+
+  #closeIdle(): void {
+    const { clock, redisIdleSeconds } = this.#server;
+    if (redisIdleSeconds === 0) return;
+    const nowMs = clock.nowMs();
+    // What clients have sent during a stall is still unread, so only the previous check counts.
+    const cutoffMs = this.#idleCheckedAtMs - redisIdleSeconds * 1_000;
+    this.#idleCheckedAtMs = nowMs;
+    for (const connection of this.#connections) {
+      if (connection.idleSinceMs(nowMs) <= cutoffMs) connection.kill();
+    }
   }
 
   #handlers(tls: ServerTls | undefined, path?: string): SocketHandler<Data> {
@@ -123,7 +141,9 @@ export class RedisListener {
     return {
       open: (opened) => this.#accept(opened, tls === undefined, path),
       handshake(opened, succeeded, error) {
-        if (!succeeded || (tls?.requestCert && error)) opened.terminate();
+        // The runtime also reports a missing certificate as an error.
+        const isChecked = tls?.rejectUnauthorized || opened.getPeerX509Certificate() !== undefined;
+        if (!succeeded || (isChecked && error)) opened.terminate();
         else if (opened.data === undefined) opened.end(isDenied(opened) ? DENIED : FULL);
         else if (opened.data.client.admitted) opened.timeout(0);
       },
@@ -166,10 +186,8 @@ export class RedisListener {
     const { host: hostname, port, ipv6Only } = place;
     const socket = this.#handlers(tls);
     const options = { allowHalfOpen: true, reusePort, exclusive: !reusePort, ipv6Only };
-    const versions = place.tls === "1.3" && { secureOptions: constants.SSL_OP_NO_TLSv1_2 };
     try {
-      const secure = tls && { tls: { ...tls, ...versions } };
-      return listen<Data>({ hostname, port, socket, ...options, ...secure });
+      return listen<Data>({ hostname, port, socket, ...options, ...(tls && { tls }) });
     } catch (error) {
       throw new PortError(place, error);
     }
@@ -199,7 +217,8 @@ export class RedisListener {
       freezeReceiveBuffer(handle);
     }
     socket.setNoDelay(true);
-    socket.setKeepAlive(true, KEEP_ALIVE_MS);
+    const { redisKeepAliveSeconds } = this.#options;
+    if (redisKeepAliveSeconds > 0) socket.setKeepAlive(true, redisKeepAliveSeconds * 1_000);
     const done = (): void => {
       this.#connections.delete(connection);
       clients.delete(connection.client.id);

@@ -5,10 +5,8 @@
 
 import { TEXT_KEY_BYTES_MAX } from "#base/binary-keys.ts";
 import { refusal } from "#base/errors.ts";
-import type { Logger } from "#base/logging/log.ts";
 import type { Budget } from "#base/memory/budget.ts";
 import type { Budgets } from "#base/memory/budgets.ts";
-import type { ProcessClock } from "#base/scheduling/process-clock.ts";
 import { named } from "#base/terms.ts";
 import { toByteString } from "#base/utf8.ts";
 import { checkJoined, type Isolation, type Peers } from "#core/contracts/interfaces/peers.ts";
@@ -16,7 +14,7 @@ import { checkScope } from "../../security/scope.ts";
 import type { Token } from "../../security/tokens.ts";
 import { fail, type Protocol } from "../resp/reply.ts";
 import { Census } from "./census.ts";
-import { Deliveries } from "./deliveries.ts";
+import { Deliveries, type DeliveriesOptions } from "./deliveries.ts";
 import { type ChannelKind, Envelope, type Kind } from "./envelope.ts";
 import type { Mailbox } from "./mailbox.ts";
 import { PATTERN_WEIGHT_MAX, Patterns, weightOf } from "./patterns.ts";
@@ -45,12 +43,9 @@ export interface Recipient {
   readonly held: { bytes: number; weight: number };
 }
 
-export interface ChannelsOptions {
+export interface ChannelsOptions extends DeliveriesOptions {
   readonly peers: Peers;
-  readonly logger: Logger;
-  readonly clock: ProcessClock;
   readonly budgets: Pick<Budgets, "deliveries" | "subscriptions">;
-  readonly maxMemoryBytes: number;
 }
 
 export class Channels {
@@ -67,10 +62,10 @@ export class Channels {
   readonly #budget: Budget;
 
   constructor(options: ChannelsOptions) {
-    const { peers, logger, clock, budgets, maxMemoryBytes } = options;
+    const { peers, clock, budgets } = options;
     this.#options = options;
     this.#budget = budgets.subscriptions;
-    this.deliveries = new Deliveries(budgets.deliveries, maxMemoryBytes, logger, clock);
+    this.deliveries = new Deliveries(budgets.deliveries, options);
     this.census = new Census(peers, this.local, clock.scheduler);
     peers.serve("publish", ([channel, message, kind]) => {
       const isValid = channel !== undefined && message !== undefined && channel !== SWITCH_MASTER;

@@ -7,10 +7,17 @@ import type { ProcessClock } from "#base/scheduling/process-clock.ts";
 import { UNSTOPPABLE } from "#base/scheduling/time-slice.ts";
 import type { Ledger, Mailbox } from "./mailbox.ts";
 
-/** The limit on one subscriber's unsent messages, as in Redis. */
-export const UNSENT_BYTES_MAX = 32 * 1024 * 1024;
+/** The most that one large message may add to the limit of all subscribers. */
+const MESSAGE_BYTES_MAX = 32 * 1024 * 1024;
 /** Longer than a publisher's slice, so that messages are sent faster than they are published. */
 const FLUSH_MS = 25;
+
+export interface DeliveriesOptions {
+  readonly logger: Logger;
+  readonly clock: ProcessClock;
+  readonly maxMemoryBytes: number;
+  readonly subscriberBytesMax: number;
+}
 
 export class Deliveries implements Ledger {
   readonly budget: Budget;
@@ -18,13 +25,16 @@ export class Deliveries implements Ledger {
   /** How many subscribers have been disconnected. */
   dropped = 0;
   readonly #messageBytesMax: number;
+  readonly #subscriberBytesMax: number;
   readonly #logger: Logger;
   readonly #clock: ProcessClock;
   #due: Mailbox[] = [];
 
-  constructor(budget: Budget, maxMemoryBytes: number, logger: Logger, clock: ProcessClock) {
+  constructor(budget: Budget, options: DeliveriesOptions) {
+    const { maxMemoryBytes, subscriberBytesMax, logger, clock } = options;
+    this.#subscriberBytesMax = subscriberBytesMax;
     this.budget = budget;
-    this.#messageBytesMax = Math.min(UNSENT_BYTES_MAX, maxMemoryBytes / 16);
+    this.#messageBytesMax = Math.min(MESSAGE_BYTES_MAX, maxMemoryBytes / 16);
     this.#logger = logger;
     this.#clock = clock;
   }
@@ -59,8 +69,8 @@ export class Deliveries implements Ledger {
       const mailbox = due[done++] as Mailbox;
       mailbox.isDue = false;
       mailbox.flush();
-      if (mailbox.messageBytes > UNSENT_BYTES_MAX) {
-        this.#drop(mailbox, `it was more than ${formatBytes(UNSENT_BYTES_MAX)} behind`);
+      if (mailbox.messageBytes > this.#subscriberBytesMax) {
+        this.#drop(mailbox, `it was more than ${formatBytes(this.#subscriberBytesMax)} behind`);
       }
     } while (done < due.length && !slice.over);
     this.#due = due.slice(done);

@@ -64,6 +64,7 @@ export interface RedisParts extends LeaderCommandParts {
   /** Undefined if access control is off. */
   readonly access: Access | undefined;
   readonly maxMemoryBytes: number;
+  readonly redisIdleSeconds: number;
   /** Called with the size of each chunk of input, and of each large reply. */
   madeGarbage(bytes: number): void;
 }

@@ -185,6 +185,7 @@ describe("the settings", () => {
       warmUpMs: 0,
       security: {
         tls: {},
+        tlsPolicy: {},
         requiresTls: false,
         tokensFile: undefined,
         credentials: "token",
@@ -193,6 +194,9 @@ describe("the settings", () => {
       },
       opensHttp: true,
       isProtected: false,
+      redisIdleSeconds: 0,
+      redisKeepAliveSeconds: 60,
+      subscriberBytesMax: 32 * 1024 * 1024,
       redisParameters: {},
       reportedMemory: "process",
       role: "leader",

@@ -6,6 +6,7 @@ import { useTerms } from "#base/terms.ts";
 import { dataLimitOf } from "#core/replication/resources/memory.ts";
 import { type Environment, SettingError } from "#server/config/setting.ts";
 import { ALIASES, HARMLESS, HONORED, UNSAFE } from "#server/redis-server/config/directives.ts";
+import { WARNED } from "#server/redis-server/config/ignored.ts";
 import { limitsOf, valueLimitOf } from "#server/redis-server/config/limits.ts";
 import { readConfig } from "#server/redis-server/config/read.ts";
 import { parseArguments, splitWords } from "#server/redis-server/config/syntax.ts";
@@ -134,18 +135,66 @@ test.each([
 test("no directive is in two lists", () => {
   const names = [...Object.keys(HONORED), ...Object.keys(UNSAFE), ...ALIASES.keys(), ...HARMLESS];
   expect(names).toHaveLength(new Set(names).size);
+  // Too many databases are refused, and too few get a warning.
+  expect(names.filter((name) => name in WARNED)).toEqual(["databases"]);
 });
 
 test("one line names what is ignored, and the last value decides what is unsafe", () => {
   const { ignored } = run(
-    "--hz 5 --cluster-enabled yes --cluster-enabled no --slaveof NO ONE --databases 4 --hz 6 " +
+    "--hz 5 --cluster-enabled yes --cluster-enabled no --slaveof NO ONE --databases 16 --hz 6 " +
       "--min-slaves-to-write 0 --masterauth --plum",
   );
   const names = "hz, cluster-enabled, replicaof, databases, min-replicas-to-write, masterauth";
   expect(ignored).toEqual([`These directives have no effect: ${names}.`]);
 });
 
+const TLS = "--tls-port 1 --tls-cert-file a --tls-key-file b --tls-ca-cert-file c";
+
+test.each([
+  ["--stop-writes-on-bgsave-error no", /^stop-writes-on-bgsave-error has no effect, so/],
+  ["--syslog-enabled yes --syslog-enabled NO", /^These directives/],
+  ["--databases 4", /all 16 databases/],
+  ["--client-output-buffer-limit normal 0 1mb 5", /normal clients/],
+  ["--client-output-buffer-limit pubsub 0 0 0", /all subscribers share/],
+  [`${TLS} --tls-ciphersuites TLS_AES_256_GCM_SHA384`, /also use TLS_AES_128_GCM_SHA256 and/],
+  [`${TLS} --tls-protocols TLSv1.1 TLSv1.2`, /can't enable TLS 1.0 or 1.1/],
+  [`${TLS} --tls-ciphers DEFAULT@SECLEVEL=2`, /^@SECLEVEL/],
+  [`${TLS} --tls-ciphers DHE-RSA-AES256-GCM-SHA384`, /no client can use TLS 1.2/],
+  [`${TLS} --tls-ciphers TLS_AES_256_GCM_SHA384`, /no client can use TLS 1.2/],
+])("%s gets one warning", (args, warning) => {
+  expect(run(args).ignored).toEqual([expect.stringMatching(warning)]);
+});
+
+test("the limits of clients become settings, and each class keeps its own", () => {
+  const limit = "--client-output-buffer-limit";
+  const { settings } = run(
+    `--timeout 5 --tcp-keepalive 7 ${limit} PUBSUB 1mb 0 0 ${limit} normal 0 0 0`,
+  );
+  expect(settings).toMatchObject({
+    redisIdleSeconds: 5,
+    redisKeepAliveSeconds: 7,
+    subscriberBytesMax: MIB,
+  });
+});
+
+test("optional certificates leave a node open, unless a variable requires them", () => {
+  const args = `${TLS} --port 0 --protected-mode no --tls-auth-clients optional`;
+  expect(run(args).settings.security.isOpen).toBe(true);
+  expect(run(args, { KVNODE_TLS_CLIENT_CA: "d" }).settings.security.isOpen).toBe(false);
+});
+
 test.each<[Args, string, string?]>([
+  [["--appendfsync", "everysec --requirepass plum"], "one word"],
+  [["--oom-score-adj-values", "0 1 2 --requirepass plum"], "three numbers"],
+  [["--latency-tracking-info-percentiles 50 --requirepass plum"], "percentiles"],
+  [["--client-output-buffer-limit normal 0 0 0 --requirepass plum"], "a class"],
+  [["--tls-protocols", "TLSv1.2 --requirepass plum"], "or both"],
+  [["--databases 16 --requirepass plum", "--databases 16"], "not supported"],
+  ["--timeout -1", "whole number"],
+  ["--import-mode yes", "kvnode import"],
+  ["--locale-collate de_DE.UTF-8", "by their bytes"],
+  [`${TLS} --tls-ciphers DHE --tls-protocols TLSv1.2`, "add ECDHE+AESGCM"],
+  ["--tls-port 1 --tls-cert-file a --tls-key-file b --tls-ca-cert-dir .", "openssl rehash"],
   ["--replicaof db 6379", "kvnode import --follow"],
   ["--sentinel", "KVNODE_MEMBERS"],
   ["--cluster-enabled yes", "not in cluster mode"],

@@ -32,6 +32,7 @@ function alone(pendingBytes = 64 * MIB, isJoining = false) {
   const budgets = createBudgets({ pendingBytes, maxValueBytes: MIB }, systemClock);
   const maxMemoryBytes = 512 * MIB;
   const channels = new Channels({
+    subscriberBytesMax: 32 * 1024 * 1024,
     peers,
     logger: silentLogger,
     clock: systemClock,

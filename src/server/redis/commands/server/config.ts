@@ -60,7 +60,7 @@ function settingsOf({ server, database }: Client): Record<string, string | numbe
     appendonly: server.durable ? "yes" : "no",
     appendfsync: "always",
     databases: DATABASES,
-    timeout: 0,
+    timeout: server.redisIdleSeconds,
     maxmemory: server.reportedBytes(memory?.limitBytes ?? 0),
     "maxmemory-policy": policyOf(memory, database),
     maxclients: server.maxConnections,

@@ -1,0 +1,140 @@
+/** The directives that have no effect: the check of their values, and what the log says. */
+
+import { NotAllowed } from "../../config/setting.ts";
+import { SECRET } from "./syntax.ts";
+import { BYTES, listOf } from "./values.ts";
+
+interface Warned {
+  /** The values with which it is harmless. */
+  readonly unless: RegExp;
+  readonly result: string;
+  readonly advice: string;
+}
+
+const DAMAGED_TAIL = {
+  result: "a damaged append-only file stops the start",
+  advice: "repair such a file with redis-check-aof --fix",
+};
+const OLD_LUA = {
+  result: "scripts have no getfenv, setfenv or newproxy",
+  advice: "rewrite the scripts that use them",
+};
+
+/** An operator may rely on these, but a service works without them, so they do not stop a start. */
+export const WARNED: Readonly<Record<string, Warned>> = {
+  databases: {
+    unless: /^16$/,
+    result: "clients can select all 16 databases",
+    advice: "separate applications by users with key prefixes",
+  },
+  "maxmemory-clients": {
+    unless: /^0%?$/,
+    result: "clients share a fixed part of the memory, and wait when it is full",
+    advice: "set timeout to disconnect idle ones",
+  },
+  "client-query-buffer-limit": {
+    unless: /^(1gb|1073741824)$/i,
+    result: "the size of a request is limited only by the node's memory settings",
+    advice: "limit values with proto-max-bulk-len",
+  },
+  "oom-score-adj": {
+    unless: /^no$/i,
+    result: "the kernel keeps the score that the process inherited",
+    advice: "set OOMScoreAdjust in systemd, or oom_score_adj in Compose",
+  },
+  "stop-writes-on-bgsave-error": {
+    unless: /^yes$/i,
+    result: "a node that saves refuses writes while its disk is full or failing",
+    advice: 'set save to "" and appendonly to no for a cache that needs no disk',
+  },
+  rdbchecksum: {
+    unless: /^yes$/i,
+    result: "a file with a wrong checksum stops the start",
+    advice: "let Redis save such a file again",
+  },
+  "aof-load-broken": { unless: /^no$/i, ...DAMAGED_TAIL },
+  "aof-load-corrupt-tail-max-size": { unless: /^0$/, ...DAMAGED_TAIL },
+  "aof-timestamp-enabled": {
+    unless: /^no$/i,
+    result: "the append-only files can't be truncated to a point in time",
+    advice: "keep copies of the RDB file instead",
+  },
+  "tls-dh-params-file": {
+    unless: /^$/,
+    result: "there are no DHE ciphers",
+    advice: "let the clients use ECDHE",
+  },
+  "tls-session-cache-timeout": {
+    unless: /^300$/,
+    result: "clients may resume a session for longer",
+    advice: "set tls-session-caching to no to prevent that",
+  },
+  "syslog-enabled": {
+    unless: /^no$/i,
+    result: "nothing is sent to syslog",
+    advice: "collect the standard output, or set logfile",
+  },
+  "hide-user-data-from-log": {
+    unless: /^no$/i,
+    result: "the log may name keys",
+    advice: "restrict who can read it",
+  },
+  "enable-debug-command": {
+    unless: /^no$/i,
+    result: "DEBUG is refused",
+    advice: "inspect the node with INFO instead",
+  },
+  "enable-module-command": {
+    unless: /^no$/i,
+    result: "no module can be loaded",
+    advice: "use scripts instead",
+  },
+  "enable-protected-configs": {
+    unless: /^no$/i,
+    result: "CONFIG SET can't change dir or dbfilename",
+    advice: "change them with a restart",
+  },
+  "lua-enable-deprecated-api": { unless: /^no$/i, ...OLD_LUA },
+  "lua-enable-insecure-api": { unless: /^no$/i, ...OLD_LUA },
+};
+
+/** These take several words, which may also be given as one quoted value. */
+const LISTS: Readonly<Record<string, readonly [words: RegExp, expected: string]>> = {
+  "oom-score-adj-values": [/^([+-]?\d+( |$)){3}$/, "three numbers, such as 0 200 800"],
+  "latency-tracking-info-percentiles": [/^[\d. ]*$/, "percentiles, such as 50 99"],
+  "rdma-bind": [/^(?!.*--)/, "only addresses"],
+};
+
+/** These take one text. The others take a number or a keyword, which has no spaces. */
+const TEXTS = new RegExp(
+  "(file|cpulist|user)$|^(proc-title-template|ignore-warnings|syslog-ident|hash-seed|" +
+    "availability-zone|debug-context)$",
+);
+
+/** Throws NotAllowed. A value that nothing reads could otherwise hide an option with a password. */
+export function checkIgnored(name: string, values: readonly string[]): void {
+  const [words, expected] = LISTS[name] ?? [];
+  if (words !== undefined) {
+    if (!words.test(listOf(values).join(" "))) throw new NotAllowed(`expected ${expected}`);
+    return;
+  }
+  const value = BYTES(values);
+  if (SECRET.test(name)) return;
+  if (value.startsWith("--")) throw new NotAllowed("give it a value");
+  if (!TEXTS.test(name) && /\S\s+\S|--/.test(value)) {
+    throw new NotAllowed("it takes one word, so pass each option and value as its own argument");
+  }
+}
+
+/** `ignored` has the last value of each directive. The harmless ones share one line. */
+export function notesOnIgnored(ignored: ReadonlyMap<string, string>): string[] {
+  const harmless: string[] = [];
+  const notes: string[] = [];
+  for (const [name, value] of ignored) {
+    const warned = WARNED[name];
+    if (warned === undefined || warned.unless.test(value)) harmless.push(name);
+    else notes.push(`${name} has no effect, so ${warned.result}: ${warned.advice}.`);
+  }
+  if (harmless.length > 0) notes.push(`These directives have no effect: ${harmless.join(", ")}.`);
+  return notes;
+}
