@@ -7,6 +7,7 @@ import { DATA_FOLDER } from "#base/data-names.ts";
 import { CommandError } from "#base/exit-code.ts";
 import { hideArguments } from "#base/hide-arguments.ts";
 import { writeLine } from "#base/logging/log-output.ts";
+import { catchStopSignals } from "#base/stop-signals.ts";
 import { useTerms } from "#base/terms.ts";
 import { adviceForOtherData } from "../config/other-data.ts";
 import { SettingError } from "../config/setting.ts";
@@ -24,6 +25,7 @@ import {
   STARTED,
   writePidFile,
 } from "./daemon.ts";
+import { prepareLoadingPort } from "./files/load-port.ts";
 import { serveWithFiles } from "./files/serve.ts";
 import { checkImage } from "./image.ts";
 
@@ -71,6 +73,10 @@ async function serve(
   const usesDir = settings.dataDirectory === resolve(files.directory, DATA_FOLDER);
   const reason = usesDir && adviceForOtherData(files.directory, "redis-server");
   if (reason) logger.warn("storage.other_data", { reason });
+  using cleanup = new DisposableStack();
+  // Whoever has seen the port can stop the process gracefully.
+  void catchStopSignals();
+  const loadingPort = await prepareLoadingPort(translation, logger, cleanup);
   if (settings.warmUpMs) {
     const { warmUp } = await import("../serving/warm-up/warm-up.ts");
     if (!(await warmUp(settings, logger))) return;
@@ -79,13 +85,23 @@ async function serve(
     const { dir, daemonize, pidfile = daemonize ? DAEMON_PID_FILE : "" } = config.values;
     // Not earlier, or a second start would replace the file of the node that has the port.
     if (pidfile) writePidFile(resolve(dir, pidfile), logger);
-    logger.info("redis.ready", { reason: READY });
+    for (const kind of listenersOf(settings))
+      logger.info("redis.ready", { reason: `${READY} ${kind}` });
     if (process.env[IN_BACKGROUND]) attempt(() => writeSync(2, STARTED));
     const socket = systemdSocket(config);
     if (socket !== undefined) notifySystemd(socket);
   };
-  const input = { configured: settings, described, logger, onStarted };
+  const input = { configured: settings, described, logger, loadingPort, onStarted };
   await serveWithFiles(input, files, translation);
+}
+
+/** Redis logs one line for each of these, in this order. */
+function listenersOf({ redisPlaces = [], redisSocket }: Translation["settings"]): string[] {
+  return [
+    ...(redisPlaces.some(({ tls }) => !tls) ? ["tcp"] : []),
+    ...(redisSocket === undefined ? [] : ["unix"]),
+    ...(redisPlaces.some(({ tls }) => tls) ? ["tls"] : []),
+  ];
 }
 
 function systemdSocket({ values: { supervised } }: RedisConfig): string | undefined {

@@ -6,6 +6,7 @@ import type { AcceptLink } from "#core/links/network.ts";
 import type { Node } from "#core/replication/node/node.ts";
 import type { RedisParts } from "../redis/session/parts.ts";
 import type { NodeStorage } from "./load-storage.ts";
+import type { LoadProgress } from "./loading-port.ts";
 import { removeMarks } from "./marks.ts";
 import type { ProcessParts } from "./process.ts";
 
@@ -24,6 +25,7 @@ export interface ExtensionParts extends Pick<ProcessParts, "stopping" | "stop"> 
   readonly node: Node;
   readonly server: Pick<RedisParts, "service" | "libraries" | "maxValueBytes">;
   readonly garbage: YoungGarbage;
+  readonly onProgress?: ((progress: LoadProgress) => void) | undefined;
 }
 
 /** What a starting node shows to others. */

@@ -15,6 +15,7 @@ import {
   openSqliteStorage,
   openSqliteStorageInSteps,
 } from "#core/storage/sqlite.ts";
+import type { LoadProgress } from "./loading-port.ts";
 import { RestartImage } from "./restart-image.ts";
 
 /**
@@ -37,6 +38,8 @@ export interface LoadOptions {
   readonly signal: AbortSignal;
   /** Receives the progress, as a phrase. */
   report(progress: string): void;
+  /** Receives it in bytes, if the directory is large. Rows take more bytes than are counted. */
+  readonly onProgress?: ((progress: LoadProgress) => void) | undefined;
 }
 
 export interface NodeStorage
@@ -89,6 +92,8 @@ export async function loadStorage(options: LoadOptions): Promise<NodeStorage> {
   }
 
   logger.info("node.loading", { directory, bytes });
+  const onLoaded = progressOf(bytes, options);
+  onLoaded(0);
   report("reading the image");
   const storage = await openSqliteStorageInSteps(opening, {
     signal,
@@ -105,7 +110,7 @@ export async function loadStorage(options: LoadOptions): Promise<NodeStorage> {
   const groups: StoredGroup[] = [];
   const served = serving(storage);
   try {
-    await run(loadGroups(served, groups, { ...options, image }));
+    await run(loadGroups(served, groups, { ...options, image, onLoaded }));
   } catch (error) {
     storage.close();
     throw error;
@@ -113,11 +118,24 @@ export async function loadStorage(options: LoadOptions): Promise<NodeStorage> {
   return { ...served, load: () => groups.splice(0) };
 }
 
+function progressOf(totalBytes: number, { onProgress }: LoadOptions) {
+  let loadedBytes = 0;
+  return (bytes: number) => {
+    loadedBytes += bytes;
+    if (totalBytes >= LARGE_BYTES) onProgress?.({ loadedBytes, totalBytes });
+  };
+}
+
+interface GroupLoad extends LoadOptions {
+  readonly image: RestartImage;
+  onLoaded(bytes: number): void;
+}
+
 /** Adds every stored group to `groups`, with its entries in memory. */
 function* loadGroups(
   storage: Storage,
   groups: StoredGroup[],
-  { garbage, report, image }: LoadOptions & { readonly image: RestartImage },
+  { garbage, report, image, onLoaded }: GroupLoad,
 ) {
   let loaded = 0;
   for (const stored of storage.load()) {
@@ -132,6 +150,7 @@ function* loadGroups(
     for (; !step.done; step = steps.next()) {
       const { entries, bytes } = step.value;
       loaded += entries;
+      onLoaded(bytes);
       report(`${loaded} entries so far`);
       // Otherwise the garbage would grow as large as the data.
       garbage.made(2 * bytes + ROW_GARBAGE_BYTES * entries);

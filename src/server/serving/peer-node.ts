@@ -54,6 +54,7 @@ import { type Extension, extendStorage, type Loading, startExtension } from "./e
 import { Housekeeping } from "./housekeeping.ts";
 import { libraryService } from "./library-service.ts";
 import { loadStorage, type NodeStorage } from "./load-storage.ts";
+import type { LoadingPort } from "./loading-port.ts";
 import { type Application, type ProcessParts, type ServeInput, serveProcess } from "./process.ts";
 import type { Recipient } from "./progress/thread.ts";
 import { failStartup, startupStep } from "./start-failure.ts";
@@ -133,10 +134,10 @@ async function startNode<S extends PeerSettings>(
   host: Host,
   process: ProcessParts,
 ): Promise<Application> {
-  const { configured, logger, embedder, create, extension } = options;
+  const { configured, logger, embedder, create, extension, loadingPort } = options;
   const { port, connections, security, stalls, stopping: signal, closeLast, fail } = process;
   const { metrics, garbage, meter, faults } = host;
-  const { redisSocket, dataDirectory: directory } = configured;
+  const { dataDirectory: directory } = configured;
   const slowLog = new SlowLog(configured.slowlogThresholdMs, systemClock);
   const storage = await openStorage(options, host, signal).catch(failStartup);
   let started: Node | undefined;
@@ -161,7 +162,7 @@ async function startNode<S extends PeerSettings>(
   const peers = new Mesh({ ...served, network, clock, logger });
   closeLast(peers);
   const shared = { ...settings, logger, stalls, slowLog, version, redis: redisSetup(settings) };
-  const about = { settings, logger, stalls, version, durable: directory !== undefined };
+  const about = { settings, logger, stalls, ...factsOf(options) };
   const { server, interpreter } = createCommands({ ...about, node, service: anyKey, peers });
   const { budgets, counts } = server;
   const paced = new PacedCalls(clock, settings.replicationTimeoutMs, budgets.calls);
@@ -186,12 +187,11 @@ async function startNode<S extends PeerSettings>(
   const madeGarbage = (bytes: number) => garbage.made(MESSAGE_GARBAGE_BYTES + bytes);
   const redisParts = { ...shared, ...security, ...server, meter: metrics, madeGarbage };
   await unlessAborted(signal, served.prepare(releases)).catch(failStartup);
-  if (redisSocket !== undefined) await freeSocketPath(redisSocket).catch(failStartup);
-  if (extension?.start) {
-    startServing(served, true);
-    await startExtension(extension, host, { ...process, node, server, garbage });
-  }
-  const redis = openRedis({ ...redisParts, ...extension?.redis });
+  if (loadingPort === undefined) await freeSocket(configured);
+  const ofExtension = { ...process, node, server, garbage, onProgress: loadingPort?.report };
+  if (extension?.start) startServing(served, true);
+  if (extension?.start) await startExtension(extension, host, ofExtension);
+  const redis = openRedis(loadingPort, { ...redisParts, ...extension?.redis });
   if (redis !== undefined) {
     closeLast(redis);
     watchGroup(node, server);
@@ -227,14 +227,14 @@ async function endNode({ served, server, redis, callee, extension }: Ending): Pr
 }
 
 async function openStorage<S extends PeerSettings>(
-  { configured, logger, extension }: PeerNodeOptions<S>,
+  { configured, logger, extension, loadingPort }: PeerNodeOptions<S>,
   host: Host,
   signal: AbortSignal,
 ): Promise<NodeStorage> {
   const { dataDirectory: directory } = configured;
   const report = (phrase: string) => (host.progress = phrase);
-  const { garbage } = host;
-  const storage = await loadStorage({ ...configured, directory, logger, garbage, signal, report });
+  const parts = { logger, signal, report, garbage: host.garbage, onProgress: loadingPort?.report };
+  const storage = await loadStorage({ ...configured, directory, ...parts });
   return extendStorage(storage, directory, extension);
 }
 
@@ -248,8 +248,19 @@ function startServing(served: Served, hasRedisPort: boolean): void {
   served.start();
 }
 
-function openRedis(options: RedisListenerOptions) {
-  return servesRedis(options) ? startupStep(() => new RedisListener(options)) : undefined;
+function factsOf({ configured, loadingPort }: ServeInput<PeerSettings>) {
+  const durable = configured.dataDirectory !== undefined;
+  return { version, durable, clientState: loadingPort?.clientState };
+}
+
+/** Removes the Unix socket that a killed process has left. Throws CommandError. */
+export async function freeSocket({ redisSocket }: PeerSettings): Promise<void> {
+  if (redisSocket !== undefined) await freeSocketPath(redisSocket).catch(failStartup);
+}
+
+function openRedis(loadingPort: LoadingPort | undefined, options: RedisListenerOptions) {
+  if (!servesRedis(options)) return undefined;
+  return loadingPort?.handOver(options) ?? startupStep(() => new RedisListener(options));
 }
 
 function warnOfRedisFiles(settings: PeerSettings, served: Served, logger: Logger) {

@@ -16,8 +16,9 @@ import type { CommonSettings } from "../config/settings.ts";
 import type { OnLinkRules } from "../contracts/link-rules.ts";
 import { Connections } from "../http/connections.ts";
 import { listen, type PeerSockets } from "../http/server/server.ts";
+import type { LoadingPort } from "./loading-port.ts";
 import { ProgressReports, type ProgressReportsParts } from "./progress/progress-reports.ts";
-import { type Security, startSecurity } from "./security.ts";
+import { openClientSecurity, type Security, startSecurity } from "./security.ts";
 import { StallMonitor, TICK_EVERY_MS } from "./stall-monitor.ts";
 import { failStartup, startupStep } from "./start-failure.ts";
 
@@ -35,6 +36,8 @@ export interface ServeInput<S> {
   readonly embedder?: Embedder | undefined;
   /** Supplies link faults, if fault injection is enabled. */
   readonly onLinkRules?: OnLinkRules | undefined;
+  /** Set if the Redis port answers during a long load. */
+  readonly loadingPort?: LoadingPort | undefined;
   /** Called once it serves clients. */
   readonly onStarted?: (() => void) | undefined;
 }
@@ -103,7 +106,7 @@ export async function serveProcess<Link>(options: ServeOptions<Link>): Promise<v
     whileStarting?.(request) ?? started.promise.then(() => answer(request));
   const fetch = (request: Request) => answer(request);
   const boundPort = (): number => server?.port ?? port;
-  using security = startupStep(() => startSecurity(configured, logger, boundPort));
+  using security = secure(options, boundPort);
   const { certificates, access, identity } = security;
   const http = { ...others, host, port, idleTimeoutMs, connections, certificates, access, fetch };
   const open = () => listen({ ...http, identity, isProtected });
@@ -156,6 +159,17 @@ export async function serveProcess<Link>(options: ServeOptions<Link>): Promise<v
   }
   logger.flush();
   logger.info("node.stopped");
+}
+
+function secure(
+  { configured, logger, loadingPort }: ServeInput<CommonSettings>,
+  port: () => number,
+) {
+  const own = new DisposableStack();
+  const clients =
+    loadingPort?.security ?? own.use(startupStep(() => openClientSecurity(configured, logger)));
+  const security = startSecurity(configured, { logger, clients, port });
+  return { ...security, [Symbol.dispose]: () => own.dispose() };
 }
 
 /** Waits briefly for the last responses, and then closes all remaining connections. */

@@ -22,12 +22,32 @@ const WAITING_SHARE = 0.25;
 
 export type Security = ReturnType<typeof startSecurity>;
 
-/** Also secures this process's outgoing connections from now on. Throws CertificateError. */
-export function startSecurity(configured: CommonSettings, logger: Logger, port: () => number) {
-  const { tls, tlsPolicy, requiresTls, tokensFile, users, peerSecrets } = configured.security;
+export type ClientSecurity = ReturnType<typeof openClientSecurity>;
+
+/** What a port needs to check its clients. Throws CertificateError. */
+export function openClientSecurity(configured: CommonSettings, logger: Logger) {
+  const { tls, tlsPolicy, tokensFile, users } = configured.security;
   const stack = new DisposableStack();
   const certificates = stack.use(new Certificates(tls, logger, tlsPolicy));
   const tokens = tokensFile ? stack.use(new Tokens(tokensFile, logger)) : users && loginsOf(users);
+  const waitingMax = Math.floor(WAITING_SHARE * configured.maxConnections);
+  const authFailures = new AuthFailures({ clock, logger, waitingMax });
+  return { certificates, tokens, authFailures, [Symbol.dispose]: () => stack.dispose() };
+}
+
+interface SecurityParts {
+  readonly logger: Logger;
+  readonly clients: ClientSecurity;
+  port(): number;
+}
+
+/** Also secures this process's outgoing connections from now on. */
+export function startSecurity(
+  configured: CommonSettings,
+  { logger, clients, port }: SecurityParts,
+) {
+  const { requiresTls, peerSecrets } = configured.security;
+  const { certificates, tokens, authFailures } = clients;
   // With only tokens, nodes must still be distinguished from clients, so they use the empty secret.
   const secrets = peerSecrets ?? (tokens && [""]);
   const material = () => certificates.material;
@@ -35,10 +55,9 @@ export function startSecurity(configured: CommonSettings, logger: Logger, port: 
   const identity = new PeerIdentity(() => withListeningPort(configured, port()).address);
   const names = new Names({ clock, logger, lookUp, recognizes: identity.recognizes });
   useResolver(names);
-  const waitingMax = Math.floor(WAITING_SHARE * configured.maxConnections);
   const access: Access | undefined = secrets && {
     tokens,
-    authFailures: new AuthFailures({ clock, logger, waitingMax }),
+    authFailures,
     peers: new PeerSessions({
       secrets,
       // Either end may start a long command in the middle of a handshake.
@@ -58,6 +77,5 @@ export function startSecurity(configured: CommonSettings, logger: Logger, port: 
     warn() {
       for (const reason of securityWarnings(configured)) logger.warn("access.open", { reason });
     },
-    [Symbol.dispose]: () => stack.dispose(),
   };
 }

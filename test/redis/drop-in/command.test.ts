@@ -264,6 +264,12 @@ test("tls-port asks for a certificate beside a plain port, and renews its own", 
   expect(await ask(node.port, "PING")).toEqual([PONG]);
   const replies = [await ping(own), await ping({}), await ping({ ...own, maxVersion: "TLSv1.2" })];
   expect(replies).toEqual([PONG, "", ""]);
+  expect(
+    node
+      .stdout()
+      .match(/(?<=Ready to accept connections )\w+/g)
+      ?.join(),
+  ).toBe("tcp,tls");
   credentials.renew({ hosts: ["renewed.test"] });
   await node.untilPrinted("certificate.renewed");
   for (const host of ["127.0.0.1", "127.0.0.2"]) {

@@ -18,6 +18,7 @@ import type { ExtensionParts } from "../../serving/extension.ts";
 import type { FileSettings } from "../file-settings.ts";
 import { type Found, manifestOf } from "./found.ts";
 import { noRoom } from "./load-errors.ts";
+import { sizeOf } from "./load-port.ts";
 import { RecordLoad } from "./load-records.ts";
 import type { StagingStorage } from "./staging-storage.ts";
 
@@ -62,8 +63,17 @@ async function loadFiles(parts: LoadParts): Promise<Partial<Origin>> {
   const { path } = found;
   const startedMs = performance.now();
   using cleanup = new DisposableStack();
+  const totalBytes = sizeOf(found.paths);
+  let loadedBytes = 0;
+  const report = (bytes: number) => {
+    loadedBytes = bytes;
+    parts.onProgress?.({ loadedBytes, totalBytes });
+  };
+  report(0);
   const source =
-    found.format === "rdb" ? openRdb(parts, cleanup) : await replayAppendOnly(parts, cleanup);
+    found.format === "rdb"
+      ? openRdb(parts, cleanup)
+      : await replayAppendOnly(parts, cleanup, report);
   staging.begin(leader.replica);
   // This also pauses eviction and expiry.
   leader.replica.deferIndexes("random");
@@ -72,7 +82,7 @@ async function loadFiles(parts: LoadParts): Promise<Partial<Origin>> {
   const slice = node.clock.scheduler.slice(stopping, SLICE_MS);
   const evicts = files.hasMaxMemory === true && node.memory.eviction !== "none";
   const records = new RecordLoad({ ...parts, slice, evicts });
-  const onRead = () => {};
+  const onRead = (bytes: number) => report(loadedBytes + bytes / (evicts ? 2 : 1));
   await records.writeRequired(source.records(onRead));
   if (evicts) await records.writeEvictable(source.records(onRead));
   await runInSlices(leader.replica.indexing(), slice);
@@ -93,7 +103,11 @@ function openRdb({ found, server }: LoadParts, cleanup: DisposableStack): Source
   };
 }
 
-async function replayAppendOnly(parts: LoadParts, cleanup: DisposableStack): Promise<Source> {
+async function replayAppendOnly(
+  parts: LoadParts,
+  cleanup: DisposableStack,
+  onProgress: (bytes: number) => void,
+): Promise<Source> {
   const { files, found, stopping, logger } = parts;
   const isSingle = found.path !== manifestOf(files);
   const listed = isSingle ? { ...found, manifest: undefined } : findAppendOnly(found.path);
@@ -102,6 +116,7 @@ async function replayAppendOnly(parts: LoadParts, cleanup: DisposableStack): Pro
     temporaryDirectory: join(files.directory, DATA_FOLDER),
     loadsTruncated: files.loadsTruncated,
     signal: stopping,
+    onProgress,
   });
   const { droppedBytes } = cleanup.use(state);
   if (droppedBytes > 0) logger.warn("redis.files_truncated", { path: found.path, droppedBytes });

@@ -81,6 +81,13 @@ export class RedisListener {
     return this.#listeners[0]?.port;
   }
 
+  /** Serves all connections with these parts from now on. They must have the same ClientState. */
+  finishLoading(parts: RedisListenerOptions): void {
+    Object.assign(this.#server, parts, { loading: undefined });
+    serveClientList(this.#server);
+    for (const { client } of this.#connections) client.nodeChanged();
+  }
+
   counts(): RedisCounts {
     const { counts, channels } = this.#server;
     const droppedSubscribers = channels.deliveries.dropped;
@@ -136,7 +143,7 @@ export class RedisListener {
   }
 
   #handlers(tls: ServerTls | undefined, path?: string): SocketHandler<Data> {
-    const { counts, madeGarbage } = this.#server;
+    const server = this.#server;
     const isDenied = (socket: Socket<Data>) => this.#isDenied(socket, path);
     return {
       open: (opened) => this.#accept(opened, tls === undefined, path),
@@ -148,8 +155,8 @@ export class RedisListener {
         else if (opened.data.client.admitted) opened.timeout(0);
       },
       data({ data: connection }, bytes) {
-        madeGarbage(bytes.length);
-        counts.receivedBytes += bytes.length;
+        server.madeGarbage(bytes.length);
+        server.counts.receivedBytes += bytes.length;
         connection?.received(bytes);
       },
       timeout(silent) {

@@ -7,10 +7,12 @@ import { toKey } from "../commands/toolkit/arguments.ts";
 import { keysOf } from "../commands/toolkit/plans.ts";
 import type { Args } from "../resp/parser.ts";
 import { type Client, type Command, type NamedCommand, notAdmitted } from "../session/client.ts";
+import { checkWhileLoading } from "./loading.ts";
 
 /** Throws if the client may not run or queue the command now. */
 export function admit(command: NamedCommand, args: Args, client: Client): void {
   checkToken(command, args, client);
+  if (client.server.loading !== undefined) checkWhileLoading(command, client.server.loading);
   checkLevel(command, client);
   if (client.onlyListens) checkWhileSubscribed(command);
   if (command.kind !== "plan") command.check?.(args, client);

@@ -10,11 +10,13 @@ import { errorReply } from "../resp/errors.ts";
 import type { Args, Parser } from "../resp/parser.ts";
 import { type Reply, ReplyError } from "../resp/reply.ts";
 import type { Client } from "../session/client.ts";
+import { AWAITS_LOAD } from "./loading.ts";
 
 const CHECK_EVERY_MS = 50;
 
 /** Whether a command was refused only because the node or its group has just started. */
-export function isEarly(error: unknown, { server: { peers } }: Client): boolean {
+export function isEarly(error: unknown, { server: { peers, loading } }: Client): boolean {
+  if (error === AWAITS_LOAD) return loading !== undefined;
   return error === JOINING ? peers.isJoining : isUpgradeFirst(error) && peers.isLevelPending;
 }
 
@@ -39,6 +41,7 @@ export async function hold(
     if (client.command?.needs === "write") client.writeRefused();
     // Only a new connection makes a library subscribe again.
     if (subscribes) client.quits = true;
+    if (error === AWAITS_LOAD) return refuse(AWAITS_LOAD);
     const { message } = error === JOINING ? JOINING : LEVEL_PENDING;
     return refuse(new ReplyError(`LOADING ${peers.awaitedStep ?? message}`));
   }

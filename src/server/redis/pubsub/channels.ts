@@ -46,6 +46,8 @@ export interface Recipient {
 export interface ChannelsOptions extends DeliveriesOptions {
   readonly peers: Peers;
   readonly budgets: Pick<Budgets, "deliveries" | "subscriptions">;
+  /** Set if the connections have been served with other channels before. */
+  readonly deliveries?: Deliveries;
 }
 
 export class Channels {
@@ -65,7 +67,7 @@ export class Channels {
     const { peers, clock, budgets } = options;
     this.#options = options;
     this.#budget = budgets.subscriptions;
-    this.deliveries = new Deliveries(budgets.deliveries, options);
+    this.deliveries = options.deliveries ?? new Deliveries(budgets.deliveries, options);
     this.census = new Census(peers, this.local, clock.scheduler);
     peers.serve("publish", ([channel, message, kind]) => {
       const isValid = channel !== undefined && message !== undefined && channel !== SWITCH_MASTER;

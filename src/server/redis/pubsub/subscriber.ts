@@ -9,6 +9,7 @@ import { type Kind, LETTERS } from "./envelope.ts";
 import type { Mailbox } from "./mailbox.ts";
 
 export const SUBSCRIPTIONS_MAX = 100_000;
+const KINDS = ["channel", "shard", "pattern"] as const;
 
 interface Owner {
   readonly protocol: Protocol;
@@ -27,7 +28,7 @@ export class Subscriber implements Recipient {
   } as const;
   readonly held = { bytes: 0, weight: 0 };
   prefix = "";
-  readonly #channels: Channels;
+  #channels: Channels;
   #token: Token | undefined;
 
   constructor(client: Owner, channels: Channels, mailbox: Mailbox) {
@@ -72,10 +73,20 @@ export class Subscriber implements Recipient {
 
   /** Ends all subscriptions without confirming it. */
   clear(): void {
-    for (const kind of ["channel", "shard", "pattern"] as const) {
+    for (const kind of KINDS) {
       for (const name of this.names[kind]) this.#channels.delete(kind, name, this);
       this.names[kind].clear();
     }
+  }
+
+  moveTo(channels: Channels): void {
+    for (const kind of KINDS) {
+      for (const name of this.names[kind]) {
+        this.#channels.delete(kind, name, this);
+        channels.add(kind, name, this);
+      }
+    }
+    this.#channels = channels;
   }
 
   /** A token that covers less than the previous one closes a connection with subscriptions. */

@@ -328,6 +328,13 @@ export class Client implements NodeSession {
     this.keyspace.service = token === undefined ? service : scopeService(service, token);
   }
 
+  /** Called when the node that has loaded has replaced the parts in `server`. */
+  nodeChanged(): void {
+    this.reads.service = this.server.service;
+    this.subscriber?.moveTo(this.server.channels);
+    this.useToken(this.token);
+  }
+
   stopTracking(): void {
     this.tracker?.close();
     this.tracker = undefined;

@@ -22,7 +22,7 @@ export class FreshReads {
   mayBeStale = false;
   /** Set during a read that the client may cache. It goes to the leader. */
   isTracked = false;
-  readonly #service: KvService;
+  service: KvService;
   readonly #input: Input;
   readonly #readsLocally: boolean;
   readonly #usesBarriers: boolean;
@@ -41,7 +41,7 @@ export class FreshReads {
 
   constructor(service: KvService, input: Input) {
     const { partitioned, readLevel } = service;
-    this.#service = service;
+    this.service = service;
     this.#input = input;
     this.#readsLocally = partitioned === undefined && readLevel !== "linearizable";
     this.#usesBarriers = service.readBarrier !== undefined && readLevel === undefined;
@@ -54,7 +54,7 @@ export class FreshReads {
   waits(resume: () => void): boolean {
     if (!this.needsBarrier) return false;
     this.#coveredBytes = this.#input.receivedBytes;
-    const freshness = this.#service.readBarrier?.(this.#passed);
+    const freshness = this.service.readBarrier?.(this.#passed);
     if (freshness === undefined) this.#resume = resume;
     else this.#record(freshness);
     return freshness === undefined;
@@ -94,10 +94,10 @@ export class FreshReads {
   /** Resolves when the local replica has everything that the connection has written or watched. */
   async caughtUp(): Promise<void> {
     const position = this.#position;
-    if (this.#service.partitioned !== undefined || position === undefined) return;
+    if (this.service.partitioned !== undefined || position === undefined) return;
     const { epoch, sequence } = position;
     // A group has one history for all keys.
-    await this.#service.holds("", { epoch: generationOf(epoch), sequence });
+    await this.service.holds("", { epoch: generationOf(epoch), sequence });
     if (this.#awaited === position) this.expect(undefined);
   }
 

@@ -20,6 +20,12 @@ import type { Counts } from "./counts.ts";
 import type { Cursors } from "./cursors.ts";
 import type { HolderCounts } from "./holder-counts.ts";
 
+export interface LoadingState {
+  readonly isMember: boolean;
+  /** The fields of INFO persistence. */
+  info(): Readonly<Record<string, string | number>>;
+}
+
 /** A leader runs commands with these, even if it has no Redis port. */
 export interface LeaderCommandParts {
   /** Accepts any key, and forwards the request if another node is the leader. */
@@ -53,6 +59,8 @@ export interface LeaderCommandParts {
   readonly persistence?: (() => Readonly<Record<string, string | number>>) | undefined;
   /** Called after FLUSHALL. Outside MULTI, the reply waits for it. */
   readonly flushedAll?: (() => Promise<void>) | undefined;
+  /** Set while these are the parts of an empty node that stands in for one that loads. */
+  readonly loading?: LoadingState | undefined;
   /** How long a command may wait for the group to become ready. */
   readonly requestTimeoutMs: number;
 }
@@ -62,7 +70,7 @@ export interface RedisParts extends LeaderCommandParts {
   readonly slowLog: SlowLog;
   readonly logger: Logger;
   /** Undefined if access control is off. */
-  readonly access: Access | undefined;
+  readonly access: Pick<Access, "tokens" | "authFailures"> | undefined;
   readonly maxMemoryBytes: number;
   readonly redisIdleSeconds: number;
   /** Called with the size of each chunk of input, and of each large reply. */

@@ -20,7 +20,7 @@ import {
   type Reply,
   set,
 } from "../../resp/reply.ts";
-import type { Client, Command, Plan, NodeSession } from "../../session/client.ts";
+import type { Client, Command, NodeSession, Plan } from "../../session/client.ts";
 import { auditOf } from "../keys/flush.ts";
 import { atNode, inGroup } from "../toolkit/shapes.ts";
 import { kill, scriptPlan } from "./scripts.ts";

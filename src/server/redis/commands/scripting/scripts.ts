@@ -18,7 +18,7 @@ import {
   ReplyError,
 } from "../../resp/reply.ts";
 import { isCompileError, scriptOf } from "../../scripts/cache.ts";
-import type { Client, Plan, NodeSession } from "../../session/client.ts";
+import type { Client, NodeSession, Plan } from "../../session/client.ts";
 import type { Found } from "../../session/keyspace.ts";
 import { toInteger, toKey } from "../toolkit/arguments.ts";
 import { callBy } from "../toolkit/plans.ts";

@@ -75,7 +75,7 @@ function sectionsOf({ server, token, database }: NodeSession): Readonly<Record<s
       uptime_in_seconds: uptime,
       uptime_in_days: Math.floor(uptime / SECONDS_A_DAY),
     },
-    Persistence: { loading: 0, aof_enabled: Number(server.durable) },
+    Persistence: { loading: 0, aof_enabled: Number(server.durable), ...server.loading?.info() },
     Replication: { role: "master" },
     Cluster: { cluster_enabled: 0 },
   };

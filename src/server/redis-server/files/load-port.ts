@@ -1,0 +1,77 @@
+/** Prepares the port that answers until the node has loaded. */
+import { statSync } from "node:fs";
+import { join } from "node:path";
+import { attempt } from "#base/attempt.ts";
+import type { Logger } from "#base/logging/log.ts";
+import { addCommands } from "../../redis/commands/table/table.ts";
+import { atNode, inGroup } from "../../redis/commands/toolkit/shapes.ts";
+import { LOADING } from "../../redis/dispatch/loading.ts";
+import type { Args } from "../../redis/resp/parser.ts";
+import { fail, integer, type Reply, ReplyError } from "../../redis/resp/reply.ts";
+import type { Client, NodeCommand } from "../../redis/session/client.ts";
+import { findAppendOnly } from "../../redis-files/aof/find.ts";
+import { LoadingPort, type LoadingPortOptions } from "../../serving/loading-port.ts";
+import { freeSocket } from "../../serving/peer-node.ts";
+import type { FileSettings } from "../file-settings.ts";
+import { manifestOf } from "./found.ts";
+
+interface Start extends Pick<LoadingPortOptions, "settings" | "isMember"> {
+  readonly files: FileSettings;
+}
+
+/** Throws CommandError. `cleanup` must outlast the node. */
+export async function prepareLoadingPort(start: Start, logger: Logger, cleanup: DisposableStack) {
+  const { settings, files, isMember } = start;
+  const { appendOnly } = files;
+  await freeSocket(settings);
+  const port = cleanup.use(new LoadingPort({ settings, logger, isMember, appendOnly }));
+  if (!isMember) cleanup.defer(addCommands(COMMANDS));
+  if (appendOnly) {
+    // Their checksum alone may take long, and it comes before the decision to load them.
+    const listed = attempt(() => findAppendOnly(manifestOf(files)).paths);
+    const totalBytes = sizeOf(listed ?? [join(files.directory, files.appendFilename)]);
+    port.report({ loadedBytes: 0, totalBytes });
+  }
+  if (settings.warmUpMs) port.open();
+  return port;
+}
+
+export function sizeOf(paths: readonly string[]): number {
+  return paths.reduce((sum, path) => sum + (attempt(() => statSync(path).size) ?? 0), 0);
+}
+
+/** The rows of commands.ts replace these after the load. */
+const COMMANDS = inGroup("server", {
+  save: row(1, refuse),
+  bgsave: row(-1, refuse),
+  bgrewriteaof: row(1, refuse),
+  lastsave: row(1, lastSave),
+  shutdown: row(-1, shutDown),
+});
+
+function row(arity: number, run: NodeCommand["run"]) {
+  const facts = { since: "1.0.0", level: 0, categories: ["admin", "dangerous"] };
+  return {
+    summary: "Concerns Redis's files.",
+    ...facts,
+    ...atNode(arity, run, { needs: "admin" }),
+  };
+}
+
+function refuse(): never {
+  throw new ReplyError(LOADING);
+}
+
+/** As in Redis, the start counts as a save. */
+function lastSave(): Reply {
+  return integer(Math.floor(performance.timeOrigin / 1_000));
+}
+
+/** As in Redis, it saves nothing, whatever its options are. */
+function shutDown([, ...options]: Args, client: Client): Reply {
+  if (/^abort$/i.test(options.join(" "))) fail("No shutdown in progress.");
+  if (!options.every((option) => /^((no)?save|now|force)$/i.test(option))) fail("syntax error");
+  process.kill(process.pid, "SIGTERM");
+  client.quits = true;
+  return "";
+}
