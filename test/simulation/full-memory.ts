@@ -19,7 +19,8 @@ import type { World } from "./world/world.ts";
 const EXCESS = [-1, -1, 0.1, 0.1, 2, 5];
 const CHANGES_PER_SECOND = 6;
 const WRITES_PER_SECOND = 40;
-const TTL_MS = 3_600_000;
+/** Longer than all outages of a run, so that only an eviction can remove such a key. */
+const TTL_MS = 48 * 3_600_000;
 
 export class FullMemory {
   readonly #world: World;
