@@ -162,6 +162,7 @@ export const EXTENDED = [
   "test/rehearsal/wide-network.test.ts",
   "test/unit/core/entries/formats/image.test.ts",
   "test/unit/core/storage/cheap-check.test.ts",
+  "test/unit/core/storage/copies.test.ts",
   "test/unit/core/storage/image.test.ts",
   "test/unit/core/storage/power-cut.test.ts",
   "test/unit/core/storage/snapshot-files.test.ts",

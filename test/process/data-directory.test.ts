@@ -1,6 +1,6 @@
 /** DATA_DIR as an operator sees it: the startup log, a directory in use and a damaged file. */
 import { expect, test } from "bun:test";
-import { chmodSync, copyFileSync, truncateSync } from "node:fs";
+import { chmodSync, copyFileSync, cpSync, truncateSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { expectExit } from "../support/checks/expect-outcome.ts";
 import { freePort } from "../support/processes/free-port.ts";
@@ -13,6 +13,7 @@ import {
 } from "../support/processes/kvnode-process.ts";
 import { has } from "../support/runner/needs.ts";
 import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 
 const newDirectory = temporaryDirectories();
 const ONE_LINE = /^kvnode: [^\n]+\.\n$/;
@@ -50,6 +51,39 @@ test("a damaged file or an invalid directory fails startup with a one-line error
   truncateSync(join(directory, "kvnode.db"), 0);
   expectExit(await serveIn(directory), 2, ONE_LINE, "kvnode.db is empty");
   expectExit(await serveIn(join(directory, "kvnode.db", "data")), 2, ONE_LINE);
+});
+
+test("an archive over a killed node is used by a single node, but not by a member", async () => {
+  const [directory, archive] = [newDirectory(), newDirectory()];
+  const env = { PORT: String(freePort()), LOG_FORMAT: "json", DATA_DIR: directory };
+  const write = async (value: string, signal: "SIGTERM" | "SIGKILL") => {
+    const node = startNode(env);
+    await waitUntilReady(node);
+    await fetch(`${node.url}/kv/a`, { method: "PUT", body: JSON.stringify({ value }) });
+    await node.stop(signal);
+  };
+  await write("archived", "SIGTERM");
+  cpSync(directory, archive, { recursive: true });
+  await write("later", "SIGKILL");
+  cpSync(archive, directory, { recursive: true });
+
+  const member = startNode({ ...env, FOLLOWERS: `127.0.0.1:${freePort()}` });
+  expectExit(await member.finished, 2, ONE_LINE, "restored over the files of another run");
+  const single = startNode(env);
+  await waitUntilReady(single);
+  expect(await (await fetch(`${single.url}/kv/a`)).text()).toContain("archived");
+  expect(logged(single, "storage.restored")).toHaveLength(1);
+
+  // Only the data says that this node has gained a member.
+  const added = startNode({ PORT: String(freePort()), ROLE: "follower" });
+  await waitUntil(() => fetch(`${added.url}/health`));
+  expectExit(await runKvnode(["member", "add", added.url, "--node", single.url]), 0);
+  await single.stop();
+  cpSync(directory, archive, { recursive: true });
+  await write("later", "SIGKILL");
+  await added.stop();
+  cpSync(archive, directory, { recursive: true });
+  expectExit(await startNode(env).finished, 2, "restored over the files of another run");
 });
 
 // Root can access any directory, so it runs the node as another user.

@@ -52,6 +52,7 @@ const OF_NODES_AND_WORKERS = [
   "redis.ready",
   "redis.failed",
   "storage.other_data",
+  "storage.restored",
   "redis.files_ignored",
   "redis.files_unused",
   "redis.files_loaded",

@@ -4,12 +4,12 @@
  * sync only its own bytes and no metadata.
  */
 
-import { existsSync, readFileSync, rmSync } from "node:fs";
+import { existsSync, readFileSync, rmSync, statSync } from "node:fs";
 import { dirname } from "node:path";
 import { syncDirectory } from "#base/files/drive.ts";
-import { logPathsOf } from "./data-directory.ts";
+import { logPathsOf, readPart } from "./data-directory.ts";
 import { allocateAligned, BLOCK_BYTES, DirectFile } from "./direct-file.ts";
-import { DamagedRow, damageError } from "./disk-error.ts";
+import { DamagedRow } from "./disk-error.ts";
 import {
   findLogRecord,
   finishRecord,
@@ -17,14 +17,19 @@ import {
   type LogStart,
   RecordWriter,
   readChanges,
+  recordLengthAt,
   resemblesRecord,
   type SpanId,
   spanIdAt,
 } from "./log-record.ts";
+import type { LogNeed } from "./stamp.ts";
+import { markTorn, mismatchUnlessTorn } from "./torn-mark.ts";
 
 /** A file starts at FIRST_BYTES and doubles, growing by at most GROWTH_BYTES_MAX at a time. */
 const FIRST_BYTES = 64 * 1024;
 const GROWTH_BYTES_MAX = 1024 * 1024;
+/** Releases up to 0.8 count from 1, so a record shows whether a stamp must name its log. */
+const FIRST_NUMBER = 2 ** 48;
 
 interface LogFile {
   readonly disk: DirectFile;
@@ -38,9 +43,9 @@ export class CommitLog {
   readonly #writer = new RecordWriter();
   #span = 0;
   /** The number of the last record. */
-  #number = 0;
+  #number = FIRST_NUMBER - 1;
   /** The number of the current span's first record. */
-  #spanNumber = 1;
+  #spanNumber = FIRST_NUMBER;
   #position = 0;
 
   /** Creates or truncates the files. `salt` must differ from that of every earlier log. */
@@ -70,6 +75,11 @@ export class CommitLog {
    */
   get next(): LogStart {
     return { salt: this.salt, span: this.#span + 1, number: this.#number + 2 };
+  }
+
+  /** Includes every record so far. */
+  get end(): LogNeed {
+    return { salt: this.salt, number: this.#number + 1 };
   }
 
   /** The bytes written to the current span so far. */
@@ -145,33 +155,60 @@ export class CommitLog {
  * Yields the log's commits from `start` on, in order. Throws StorageError if a file is missing,
  * belongs to another log or is from another time, and DamagedRow if a record is damaged.
  */
-export function* readLog(databasePath: string, start: LogStart): Generator<LoggedChange[]> {
+export function* readLog(
+  databasePath: string,
+  start: LogStart,
+  need: LogNeed,
+): Generator<LoggedChange[]> {
+  const directory = dirname(databasePath);
   const paths = logPathsOf(databasePath);
   const missing = paths.find((path) => !existsSync(path));
   if (missing !== undefined) {
     const problem = `${missing} is missing, and it holds the latest writes to ${databasePath}`;
-    throw damageError("mismatch", problem);
+    throw mismatchUnlessTorn(directory, problem);
   }
+  const mismatch = (what: string) =>
+    mismatchUnlessTorn(directory, `${what} and ${databasePath} are from different points in time`);
   let { number } = start;
-  let endsDamaged = false;
+  let damagedMax = 0;
+  const gapBefore = (next: number) =>
+    Math.abs(next - number) <= damagedMax ? new DamagedRow("the log") : mismatch("The commit log");
   for (const span of [start.span, start.span + 1]) {
     const spanId = { ...start, span };
     const path = paths[span % 2] as string;
     const bytes = readFileSync(path);
-    const mismatch = () =>
-      damageError("mismatch", `${path} and ${databasePath} are from different points in time`);
-    if (isNewer(bytes, spanId)) throw mismatch();
+    if (isNewer(bytes, spanId)) throw mismatch(path);
     let at = 0;
     for (;;) {
       const found = findLogRecord(bytes, at, spanId);
       if (found === undefined) break;
-      if (found.number !== number) throw endsDamaged ? new DamagedRow("the log") : mismatch();
+      if (found.number !== number) throw gapBefore(found.number);
       yield readChanges(bytes, at);
       number += 1;
       at = found.end;
     }
-    checkEnd(bytes, at, spanId);
-    endsDamaged = resemblesRecord(bytes, at, { ...spanId, number });
+    if (changedWhileCopied(bytes, at, spanId)) throw mismatch(path);
+    damagedMax += damagedRecordsMax(bytes, at, { ...spanId, number });
+  }
+  if (need.salt === start.salt && number < need.number) throw gapBefore(need.number);
+  if (damagedMax > 0) markTorn(directory);
+}
+
+/** How many missing records the damage at the end of a span could account for. */
+function damagedRecordsMax(bytes: Buffer, end: number, expected: LogStart): number {
+  if (!resemblesRecord(bytes, end, expected)) return 0;
+  // Either only its length is damaged, or the file was trimmed or copied while it grew.
+  return end + recordLengthAt(bytes, end) > bytes.length ? 1 : Number.POSITIVE_INFINITY;
+}
+
+/** The path and the salt of each log file that begins with a record of release 0.9 or later. */
+export function* stampedSalts(databasePath: string): Generator<[string, number]> {
+  for (const path of logPathsOf(databasePath).filter((file) => existsSync(file))) {
+    const length = recordLengthAt(readPart(path, { length: BLOCK_BYTES }), 0);
+    const bytes = readPart(path, { length: Math.min(length, statSync(path).size) });
+    const spanId = spanIdAt(bytes, 0);
+    const first = spanId && findLogRecord(bytes, 0, spanId);
+    if (first !== undefined && spanId && first.number >= FIRST_NUMBER) yield [path, spanId.salt];
   }
 }
 
@@ -182,11 +219,21 @@ function isNewer(bytes: Buffer, { salt, span }: SpanId): boolean {
   return first.salt !== salt || first.span > span;
 }
 
-/** A torn record can only be the last one, so no valid record may follow it. */
-function checkEnd(bytes: Buffer, end: number, spanId: SpanId): void {
-  for (let at = end + BLOCK_BYTES; at < bytes.length; at += BLOCK_BYTES) {
-    if (findLogRecord(bytes, at, spanId) !== undefined) throw new DamagedRow("the log");
+/**
+ * A torn record can only be the last one, so this throws if a record of the span follows `end`. But
+ * damage leaves no intact record of an earlier span in the gap, and none of a later span anywhere.
+ */
+function changedWhileCopied(bytes: Buffer, end: number, { salt, span }: SpanId): boolean {
+  let hasEarlierSpan = false;
+  for (let at = end; at < bytes.length; at += BLOCK_BYTES) {
+    const found = spanIdAt(bytes, at);
+    if (found?.salt !== salt || (hasEarlierSpan && found.span < span)) continue;
+    if (findLogRecord(bytes, at, found) === undefined) continue;
+    if (found.span === span && !hasEarlierSpan) throw new DamagedRow("the log");
+    if (found.span >= span) return true;
+    hasEarlierSpan = true;
   }
+  return false;
 }
 
 /** Removes the log files. Call it only when the tables have everything. */

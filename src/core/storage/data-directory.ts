@@ -7,10 +7,12 @@
 import { Database } from "bun:sqlite";
 import {
   close,
+  closeSync,
   existsSync,
   mkdirSync,
   openSync,
   readdirSync,
+  readSync,
   renameSync,
   rmSync,
   statSync,
@@ -30,7 +32,7 @@ import { removeWal } from "./wal.ts";
 export const SNAPSHOT_PREFIX = "kvnode.snapshot-";
 /** Exactly the names that a node gives. Any other file may be an operator's. */
 const SNAPSHOT_NAME = /^kvnode\.snapshot-(image-)?[1-9]\d*$/;
-const OWN_NAME = /^kvnode\.((db(\.new)?|lock)(-wal|-shm|-journal)?|log-[01]|image)$/;
+const OWN_NAME = /^kvnode\.((db(\.new)?|lock)(-wal|-shm|-journal)?|log-[01]|image|torn)$/;
 
 export function snapshotsIn(directory: string): string[] {
   const names = attempt(() => readdirSync(directory)) ?? [];
@@ -53,6 +55,18 @@ export function removeImage(databasePath: string): void {
 
 export function removeQuietly(path: string): void {
   attempt(() => freeingInBackground(path, () => rmSync(path)));
+}
+
+/** Whatever lies beyond the end of the file reads as zeros. */
+export function readPart(path: string, { position = 0, length = 0 }): Buffer {
+  const bytes = Buffer.alloc(length);
+  const handle = openSync(path, "r");
+  try {
+    readSync(handle, bytes, 0, length, position);
+    return bytes;
+  } finally {
+    closeSync(handle);
+  }
 }
 
 /** The size of all files that hold data. Those that can't be read count as empty. */

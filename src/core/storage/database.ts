@@ -28,6 +28,11 @@ export interface DirectoryOptions extends DatabaseOptions {
   readonly directory: string;
   /** Named in the error that another node gets when it tries to use the same directory. */
   readonly nodeId: string;
+  /**
+   * Allows the WAL and the log of another run to be set aside, and receives their new paths.
+   * Without it, a database that was restored over such files is refused.
+   */
+  readonly onStrayFiles?: ((paths: readonly string[]) => void) | undefined;
 }
 
 /**

@@ -12,6 +12,7 @@ import { openDatabase } from "./database.ts";
 import { recordFromJson } from "./record-json.ts";
 import { snapshotDirectory, snapshotPathOf } from "./snapshot-directory.ts";
 import { checkLengths } from "./snapshot-files.ts";
+import { asidePathsOf, hasStrayFiles } from "./stray-files.ts";
 import { Tables } from "./tables.ts";
 
 /** The directory must be locked. Any fault is left to the rest of the start, which reports it. */
@@ -19,7 +20,8 @@ export function removeLeftovers(databasePath: string): void {
   if (!existsSync(databasePath)) return;
   if (snapshotDirectory(dirname(databasePath)).spareBytes() > 0) return;
   const unnamed = attempt(() => unnamedSnapshots(databasePath)) ?? [];
-  for (const path of [imagePathOf(databasePath), unfinishedPathOf(databasePath), ...unnamed]) {
+  const temporary = [imagePathOf(databasePath), unfinishedPathOf(databasePath)];
+  for (const path of [...temporary, ...asidePathsOf(databasePath), ...unnamed]) {
     // Not in the background, because the next write needs the room.
     attempt(() => rmSync(path));
   }
@@ -29,14 +31,15 @@ export function removeLeftovers(databasePath: string): void {
 function unnamedSnapshots(databasePath: string): string[] {
   const directory = dirname(databasePath);
   const paths = snapshotsIn(directory);
-  if (paths.length === 0) return [];
+  if (paths.length === 0 || hasStrayFiles(databasePath)) return [];
   using database = openDatabase(databasePath, { checked: true });
   const tables = new Tables(database);
   const filesIn = (record: string | undefined) => (record && recordFromJson(record).files) || [];
   // An adoption bypasses the log, so the tables name every file that a replay can end with.
   const named = filesIn(tables.records().find(({ group }) => group === FILES_GROUP)?.text);
   let latest = named;
-  for (const changes of tables.log ? readLog(databasePath, tables.log) : []) {
+  const need = tables.transactions.stamp.log;
+  for (const changes of tables.log ? readLog(databasePath, tables.log, need) : []) {
     const change = changes.find(({ group }) => group === FILES_GROUP);
     if (change !== undefined) latest = filesIn(change.record);
   }

@@ -158,10 +158,15 @@ export function findLogRecord(
 ): { readonly number: number; readonly end: number } | undefined {
   const found = spanIdAt(bytes, at);
   if (found?.salt !== salt || found.span !== span) return undefined;
-  const end = at + bytes.readUInt32LE(at + 4);
+  const end = at + recordLengthAt(bytes, at);
   if (end < at + HEADER_BYTES || end > bytes.length) return undefined;
   if (crc32(bytes.subarray(at + 4, end)) !== bytes.readUInt32LE(at)) return undefined;
   return { number: bytes.readDoubleLE(at + 16), end };
+}
+
+/** The length in the header at this offset, unverified. */
+export function recordLengthAt(bytes: Buffer, at: number): number {
+  return bytes.readUInt32LE(at + 4);
 }
 
 /** Whether that record was written at this offset, even if a field of its header is damaged. */

@@ -12,7 +12,6 @@
  * A span outgrows its limit if one record does, or if the previous span is not yet checkpointed. So
  * an append never has to do more of a checkpoint than its own size warrants.
  */
-import { randomBytes } from "node:crypto";
 import type { Entry } from "../entries/formats/entry.ts";
 import {
   CheckpointBacklog,
@@ -21,6 +20,7 @@ import {
   checkpointWeight,
 } from "./checkpoint-steps.ts";
 import { CommitLog, readLog, removeLog } from "./commit-log.ts";
+import { LaterRows } from "./later-rows.ts";
 import type { LoggedChange } from "./log-record.ts";
 import type { Tables } from "./tables.ts";
 
@@ -95,17 +95,21 @@ export class LoggedCommits {
    * The last commit belongs to that transaction. If its append failed, it may be readable without
    * being on disk, and after a power failure nothing would complete a part of it.
    */
-  *replay(): Generator<undefined> {
+  *replay(isSingle: boolean): Generator<undefined> {
     const tables = this.#tables;
     const start = tables.log;
     if (start !== undefined) {
       const found = new CheckpointBacklog();
+      const need = tables.transactions.stamp.log;
+      const laterRows = isSingle && need.salt === start.salt ? new LaterRows() : undefined;
       let last: readonly LoggedChange[] = [];
-      for (const commit of readLog(this.#databasePath, start)) {
+      for (const commit of readLog(this.#databasePath, start, need)) {
         for (const change of last) found.add(change);
         last = commit;
+        laterRows?.note(commit);
         yield;
       }
+      if (laterRows !== undefined) yield* laterRows.checking(tables, this.#databasePath);
       for (const step of checkpointSteps(found)) {
         this.#checkpointStep(found, step, false);
         yield;
@@ -239,10 +243,11 @@ export class LoggedCommits {
   }
 
   /** Runs `work` in a synced transaction of its own. The log must still apply afterward. */
-  besideLog(work: () => void): void {
+  besideLog(work: () => void, { writesRows = false } = {}): void {
+    const needsLog = writesRows ? this.#log?.end : undefined;
     const failed = this.#failed;
     this.#failed = true;
-    this.#tables.transaction(work, { synced: true, isBackground: true });
+    this.#tables.transaction(work, { synced: true, isBackground: true, needsLog });
     this.#failed = failed;
   }
 
@@ -265,12 +270,12 @@ export class LoggedCommits {
 
   #begin(): CommitLog {
     const tables = this.#tables;
-    const log = new CommitLog(this.#databasePath, randomBytes(4).readUInt32LE());
+    const log = new CommitLog(this.#databasePath, tables.transactions.runId);
     try {
       const note = () => {
         tables.log = log.start;
       };
-      tables.transaction(note, { synced: true });
+      tables.transaction(note, { synced: true, needsLog: log.start });
     } catch (error) {
       log.close();
       throw error;
@@ -356,7 +361,7 @@ export class LoggedCommits {
     const some = () => {
       for (const key of due) this.#checkpointRow(side, key, bySide?.get(key));
     };
-    this.#tables.transaction(some, { synced: false, isBackground });
+    this.#tables.transaction(some, { synced: false, isBackground, needsLog: this.#log?.start });
   }
 
   /** Completes the checkpoint, so that recovery starts at the current span. */
@@ -365,7 +370,8 @@ export class LoggedCommits {
       for (const [group, text] of records) this.#tables.putRecord(group, text);
       this.#tables.log = log.start;
     };
-    this.#tables.transaction(rest, { synced: true });
+    // The rows that the checkpoint has skipped are only in the current span.
+    this.#tables.transaction(rest, { synced: true, needsLog: log.end });
     this.#checkpointing = undefined;
   }
 

@@ -15,6 +15,7 @@ import { compareKeys } from "../entries/keys/key-order.ts";
 import { removeUnfinished, unfinishedPathOf } from "./data-directory.ts";
 import { type EntryRows, ROW_BYTES } from "./entry-table.ts";
 import { NODE_SCHEMA, raise } from "./schema.ts";
+import { createStampTable, newRun, writeStamp } from "./stamp.ts";
 import { type Mirror, rowsOf, type Tables } from "./tables.ts";
 
 /** How much one step copies, which takes a few tenths of a millisecond. */
@@ -52,6 +53,8 @@ export class Rewrite implements Mirror {
       database.run("BEGIN");
       database.run(`PRAGMA application_id = ${NODE_SCHEMA.applicationId}`);
       raise(database, NODE_SCHEMA, source.version);
+      // A copy reads the start of a file first, so that is where the stamp must be.
+      createStampTable(database);
       this.#target = { database, rows: rowsOf(database) };
     } catch (error) {
       database.close(true);
@@ -101,6 +104,9 @@ export class Rewrite implements Mirror {
         database.query(`INSERT INTO ${table} VALUES (${row.map(() => "?")})`).run(...row);
       }
     }
+    // No WAL fits both files, because their pages differ.
+    const { stamp } = this.#source.transactions;
+    writeStamp(database, stamp, { run: newRun(), log: stamp.log });
     database.run("COMMIT");
     // Switching later would need a rollback journal under the database's own name.
     database.run("PRAGMA journal_mode = WAL");

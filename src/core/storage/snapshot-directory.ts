@@ -9,6 +9,7 @@ import type { Directory, StorageError } from "../contracts/interfaces/storage.ts
 import { COMMIT_ROOM_BYTES, freeDiskBytes } from "./compaction.ts";
 import { removeQuietly, SNAPSHOT_PREFIX, snapshotsIn } from "./data-directory.ts";
 import { damageError, toStorageError } from "./disk-error.ts";
+import { mismatchUnlessTorn } from "./torn-mark.ts";
 
 export function snapshotPathOf(directory: string, name: string): string {
   return join(directory, SNAPSHOT_PREFIX + name);
@@ -24,7 +25,7 @@ export function snapshotDirectory(directory: string): Directory {
 
   /** A file is synced before a record names it, so only an earlier copy of it lacks bytes. */
   function lacking(name: string, how: "missing" | "incomplete"): StorageError {
-    return damageError("mismatch", `${pathOf(name)} holds data and is ${how}`);
+    return mismatchUnlessTorn(directory, `${pathOf(name)} holds data and is ${how}`);
   }
 
   function withFile(name: string, flags: number, use: (handle: number) => void): void {

@@ -4,6 +4,7 @@ import type { Database } from "bun:sqlite";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
+import { succeeds } from "#base/attempt.ts";
 import { DATABASE_FILE } from "#base/data-names.ts";
 import type {
   ControllerStore,
@@ -15,6 +16,8 @@ import { openDataDirectory } from "./data-directory.ts";
 import { type DirectoryOptions, openDatabase } from "./database.ts";
 import { DamagedRow, toOpeningError, toStorageError } from "./disk-error.ts";
 import { CONTROLLER_SCHEMA, raise, versionOf } from "./schema.ts";
+import { setStrayFilesAside } from "./stray-files.ts";
+import { removeTornMark } from "./torn-mark.ts";
 import { Reconnecting, Transactions } from "./transactions.ts";
 
 const { recoveryAdvice: RECOVERY_ADVICE } = CONTROLLER_SCHEMA;
@@ -31,11 +34,18 @@ export function openControllerStore(options: DirectoryOptions): ControllerStore 
   });
   let connection: Reconnecting<Connected>;
   try {
+    setStrayFilesAside(path, { ...options, schema: CONTROLLER_SCHEMA });
     connection = new Reconnecting((before) => {
       const checked = before !== undefined;
       const database = openDatabase(path, { ...options, schema: CONTROLLER_SCHEMA, checked });
-      return { database, transactions: new Transactions(database, options.checkpointPages) };
+      try {
+        return { database, transactions: new Transactions(database, options.checkpointPages) };
+      } catch (error) {
+        database.close(true);
+        throw error;
+      }
     });
+    removeTornMark(options.directory);
   } catch (error) {
     lock.release();
     throw toOpeningError(error, path, RECOVERY_ADVICE);
@@ -55,6 +65,7 @@ export function openControllerStore(options: DirectoryOptions): ControllerStore 
       }),
     close() {
       try {
+        succeeds(() => connection.current?.transactions.endRun());
         connection.close();
       } finally {
         lock.release();

@@ -3,6 +3,7 @@
  * that are not in it yet. When `commit` returns, the changes are synced to disk.
  */
 
+import { dirname } from "node:path";
 import { FLUSHES_DRIVE } from "#base/files/drive.ts";
 import { runAtOnce } from "#base/scheduling/time-slice.ts";
 import {
@@ -31,7 +32,9 @@ import { LoggedCommits, spanBytesFor } from "./logged-commits.ts";
 import { recordFromJson, recordToJson } from "./record-json.ts";
 import { VERSION_FOR } from "./schema.ts";
 import { Sides } from "./sides.ts";
+import { setStrayFilesAside } from "./stray-files.ts";
 import { Tables } from "./tables.ts";
+import { removeTornMark } from "./torn-mark.ts";
 import { Reconnecting, type Transactions } from "./transactions.ts";
 
 /** A step takes a few tenths of a millisecond. */
@@ -59,6 +62,8 @@ export interface SqliteOptions extends DirectoryOptions {
   readonly spanBytesMax?: number;
   /** MAX_MEMORY, which lowers the default of `spanBytesMax`. */
   readonly maxMemoryBytes?: number;
+  /** Whether the node has no peers, so that a copy of its directory may be all that is left. */
+  readonly isSingle?: boolean;
   /** Lets tests compact small files. */
   readonly compactionLimits?: CompactionLimits;
 }
@@ -72,6 +77,7 @@ export function openSqliteStorage({ directory, nodeId, ...options }: SqliteOptio
   const { lock, path } = openDataDirectory(directory, nodeId, { makeRoom: removeLeftovers });
   let storage: SqliteStorage | undefined;
   try {
+    setStrayFilesAside(path, options);
     storage = new SqliteStorage({ path, lock, options });
     runAtOnce(storage.replay());
     return storage;
@@ -100,6 +106,7 @@ export async function openSqliteStorageInSteps(
   const { lock, path } = openDataDirectory(directory, nodeId, { makeRoom: removeLeftovers });
   let storage: SqliteStorage | undefined;
   try {
+    setStrayFilesAside(path, options);
     const hasImage = await opening.loadImage?.();
     const checked = hasImage || (await passesCheck(path, opening.signal));
     storage = new SqliteStorage({ path, lock, options: { ...options, checked } });
@@ -132,6 +139,7 @@ class SqliteStorage implements DiskStorage {
   readonly #logged: LoggedCommits;
   readonly #compaction: Compaction;
   #closed = false;
+  #hasCommitted = false;
   #damage: unknown;
   #wake = () => {};
   /** By group, an upper bound on the rows that were removed since startup. */
@@ -156,7 +164,7 @@ class SqliteStorage implements DiskStorage {
 
   /** Must run to its end before any other call. */
   replay(): Generator<undefined> {
-    return this.#logged.replay();
+    return this.#logged.replay(this.#opened.options.isSingle === true);
   }
 
   *load(): Generator<StoredGroup> {
@@ -190,6 +198,8 @@ class SqliteStorage implements DiskStorage {
         this.#commitToTables(connected, changes);
       }
       if (this.#logged.isCheckpointDue) this.#wake();
+      if (!this.#hasCommitted) removeTornMark(dirname(this.#opened.path));
+      this.#hasCommitted = true;
     } catch (error) {
       throw toStorageError(error, this.#opened.path);
     }
@@ -216,7 +226,7 @@ class SqliteStorage implements DiskStorage {
       const connected = this.#connected();
       if (this.#logged.failed) this.#commitToTables(connected, []);
       if (spareDiskBytes(path) < 0 && connected.tables.freeBytes === 0) throw nearlyFull(path);
-      this.#logged.besideLog(() => apply({ group, entries }, connected));
+      this.#logged.besideLog(() => apply({ group, entries }, connected), { writesRows: true });
       emptyWalIfShort(connected.tables, path);
     } catch (error) {
       throw toStorageError(error, path);
@@ -289,6 +299,7 @@ class SqliteStorage implements DiskStorage {
         this.#quietly(() => this.#connection.get().tables.mirror?.cancel()),
         this.#quietly(() => this.#connected()),
         this.#quietly(() => this.#logged.close()),
+        this.#quietly(() => this.#connection.current?.transactions.endRun()),
         this.#quietly(() => this.#connection.close()),
       ];
       whileLocked?.(!this.#damage && !succeeded.includes(false));

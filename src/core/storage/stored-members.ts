@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { attempt } from "#base/attempt.ts";
 import { DATABASE_FILE } from "#base/data-names.ts";
 import { recordFromJson } from "./record-json.ts";
+import { hasStrayFiles } from "./stray-files.ts";
 
 /**
  * Returns the URLs of the members that the group was created with. Returns undefined if there is no
@@ -12,6 +13,7 @@ import { recordFromJson } from "./record-json.ts";
 export function storedMembers(directory: string): readonly string[] | undefined {
   const path = join(directory, DATABASE_FILE);
   return attempt(() => {
+    if (hasStrayFiles(path)) return undefined;
     using database = new Database(path, { readwrite: true, create: false });
     database.run("PRAGMA locking_mode = EXCLUSIVE");
     const [row] = database.query("SELECT record FROM groups WHERE group_id = 0").values();

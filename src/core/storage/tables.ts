@@ -8,6 +8,7 @@
 
 import type { Database, SQLQueryBindings, Statement } from "bun:sqlite";
 import { crc32 } from "node:zlib";
+import type { Version } from "../entries/formats/version.ts";
 import { BODY_ROWS } from "./body-rows.ts";
 import { DamagedRow } from "./disk-error.ts";
 import { type EntryRows, EntryTable } from "./entry-table.ts";
@@ -101,6 +102,20 @@ export class Tables {
   /** Whether the file has the current format, but rows in an earlier one. */
   get hasSealedRows(): boolean {
     return this.version >= BODY_VERSION && hasSealedRows(this.#database);
+  }
+
+  /** Searches in short steps for a row of this epoch with a higher sequence number. */
+  *findingRowAfter(side: number, { epoch, sequence }: Version): Generator<undefined, boolean> {
+    using step = this.#database.prepare(
+      `SELECT max(id), max(is_later) FROM (
+         SELECT rowid AS id, side = ?1 AND epoch = ?2 AND sequence > ?3 AS is_later
+         FROM entries WHERE rowid > ?4 ORDER BY rowid LIMIT 1000)`,
+    );
+    for (let after = 0; ; yield) {
+      const [[last, isLater]] = step.values(side, epoch, sequence, after) as [(number | null)[]];
+      if (!last || isLater) return Boolean(isLater);
+      after = last;
+    }
   }
 
   /** All rows of a small table. */

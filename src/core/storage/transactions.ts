@@ -6,11 +6,14 @@
  * et al., "Can Applications Recover from fsync Failures?", USENIX ATC 2020). So after such a
  * failure the connection accepts no more work. `close` truncates the WAL to the last successful
  * sync, and the caller rewrites the rest after it reopens the database.
+ *
+ * The first and the last transaction of each WAL change the stamp (see stamp.ts).
  */
 import { type Database, SQLiteError, type Statement } from "bun:sqlite";
 import { FLUSHES_DRIVE } from "#base/files/drive.ts";
 import { invariant } from "#base/invariant.ts";
 import { readPragma } from "./schema.ts";
+import { type LogNeed, newRun, readStamp, type Stamp, writeStamp } from "./stamp.ts";
 import { cutWal, syncWal } from "./wal.ts";
 
 /**
@@ -25,12 +28,15 @@ export interface TransactionOptions {
   /** If not, it becomes durable with the next one that is. Until then a failure may undo it. */
   readonly synced: boolean;
   readonly isBackground?: boolean;
+  readonly needsLog?: LogNeed | undefined;
 }
 
 /** How many frames the WAL has, and how many of them are in the database file. */
 type CheckpointColumns = [busy: number, frames: number, moved: number];
 
 export class Transactions {
+  /** The run in the stamps of this connection. */
+  readonly runId = newRun();
   readonly #database: Database;
   readonly #begin: Statement<void, []>;
   readonly #commit: Statement<void, []>;
@@ -43,6 +49,9 @@ export class Transactions {
   /** How many frames are known to be synced. 0 if the database file has all of them. */
   #confirmed = 0;
   #failure: unknown;
+  #stamp: Stamp;
+  /** Whether the database file itself has a stamp of this run, which no earlier copy has. */
+  #isClaimed = false;
 
   constructor(database: Database, checkpointPages = CHECKPOINT_PAGES) {
     this.#database = database;
@@ -52,7 +61,12 @@ export class Transactions {
     this.#commit = database.query("COMMIT");
     this.#count = FLUSHES_DRIVE ? undefined : database.query("PRAGMA wal_checkpoint(NOOP)");
     this.#pageBytes = Number(readPragma(database, "page_size"));
+    this.#stamp = readStamp(database);
     this.#note(true);
+  }
+
+  get stamp(): Stamp {
+    return this.#stamp;
   }
 
   /** Whether the disk failed. If so, the connection accepts no work and must be reopened. */
@@ -61,36 +75,28 @@ export class Transactions {
   }
 
   /** Runs `work` atomically. If `synced`, it is durable on return. */
-  run(work: () => void, { synced, isBackground }: TransactionOptions): void {
-    if (this.#failure !== undefined) throw this.#failure;
-    try {
-      // A transaction is still open if even its rollback failed.
-      if (this.#database.inTransaction) this.#database.run("ROLLBACK");
+  run(work: () => void, { synced, isBackground, needsLog }: TransactionOptions): void {
+    this.#guarded(() => {
+      if (!this.#isClaimed) this.#ifRoom(() => this.#checkpoint("PASSIVE"));
       // Checkpoint first, so that a failure hits a commit that has not been acknowledged.
       const isDue = isBackground && this.#frames >= BACKGROUND_PAGES;
       if (isDue || this.#frames >= this.#checkpointPages) this.#checkpoint("PASSIVE");
-      this.#sync(synced);
-      this.#begin.run();
-      work();
-      this.#commit.run();
-      if (synced && FLUSHES_DRIVE) syncWal(this.#database.filename);
-      this.#note(synced);
-    } catch (error) {
-      if (mayHaveFailedSync(error)) this.#failure = error;
-      this.#undo();
-      throw error;
-    }
+      const known = this.#stamp.log;
+      const needsMore =
+        needsLog && (needsLog.salt !== known.salt || needsLog.number > known.number);
+      const next = { run: this.runId, log: needsMore ? needsLog : known };
+      this.#transact(work, synced, needsMore || this.#frames === 0 ? next : undefined);
+    });
   }
 
   /** Moves the whole WAL into the database file, makes that durable, and truncates the WAL. */
   emptyWal(): void {
-    if (this.#failure !== undefined) throw this.#failure;
-    try {
-      this.#checkpoint("TRUNCATE");
-    } catch (error) {
-      if (mayHaveFailedSync(error)) this.#failure = error;
-      throw error;
-    }
+    this.#guarded(() => this.#checkpoint("TRUNCATE"));
+  }
+
+  /** Call it before a clean stop, so that the file is not taken for a copy made during the run. */
+  endRun(): void {
+    if (this.#isClaimed) this.#guarded(() => this.#seal(newRun()));
   }
 
   /** Closes the connection. After a failure, unsynced frames are kept out of the database file. */
@@ -101,17 +107,58 @@ export class Transactions {
     this.#database.close(true);
   }
 
+  #guarded(work: () => void): void {
+    if (this.#failure !== undefined) throw this.#failure;
+    try {
+      work();
+    } catch (error) {
+      if (mayHaveFailedSync(error)) this.#failure = error;
+      this.#undo();
+      throw error;
+    }
+  }
+
+  /** For work that only helps to recognize copies, and must not stop a node on a full disk. */
+  #ifRoom(work: () => void): void {
+    try {
+      work();
+    } catch (error) {
+      if (!(error instanceof SQLiteError) || mayHaveFailedSync(error)) throw error;
+      this.#undo();
+    }
+  }
+
+  #transact(work: () => void, synced: boolean, next?: Pick<Stamp, "run" | "log">): void {
+    // A transaction is still open if even its rollback failed.
+    if (this.#database.inTransaction) this.#database.run("ROLLBACK");
+    this.#sync(synced);
+    this.#begin.run();
+    const stamp = next ? writeStamp(this.#database, this.#stamp, next) : this.#stamp;
+    work();
+    this.#commit.run();
+    this.#stamp = stamp;
+    if (synced && FLUSHES_DRIVE) syncWal(this.#database.filename);
+    this.#note(synced);
+  }
+
+  /** Ends the WAL with a stamp that no earlier copy of the WAL has. */
+  #seal(run: number): void {
+    this.#ifRoom(() => this.#transact(() => {}, false, { run, log: this.#stamp.log }));
+  }
+
   /**
    * Copies the WAL into the database file; SQLite's automatic checkpoint would hide a failure. The
    * WAL is synced first, because frames that are partly copied must never be truncated.
    */
   #checkpoint(mode: "PASSIVE" | "TRUNCATE"): void {
+    if (this.#frames > 0 || !this.#isClaimed) this.#seal(this.runId);
     syncWal(this.#database.filename);
     this.#confirmed = this.#frames;
     const statement = this.#database.query(`PRAGMA wal_checkpoint(${mode})`);
     const [[, frames, moved]] = statement.values() as [CheckpointColumns];
     this.#frames = moved === frames ? 0 : frames;
     this.#confirmed = this.#frames;
+    this.#isClaimed = this.#stamp.run === this.runId;
     invariant(mode === "PASSIVE" || this.#frames === 0, "no reader holds up a WAL checkpoint");
   }
 
@@ -169,6 +216,11 @@ export class Reconnecting<Users extends { readonly transactions: Transactions }>
       this.#isOpen = true;
     }
     return this.#last;
+  }
+
+  /** Unlike `get`, this never opens a connection. */
+  get current(): Users | undefined {
+    return this.#isOpen ? this.#last : undefined;
   }
 
   close(): void {

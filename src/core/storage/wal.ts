@@ -9,11 +9,11 @@
 import { closeSync, existsSync, openSync, readSync, rmSync, statSync, truncateSync } from "node:fs";
 import { own, syncFile, syncPath } from "#base/files/drive.ts";
 
-const HEADER_BYTES = 32;
-const FRAME_HEADER_BYTES = 24;
+export const HEADER_BYTES = 32;
+export const FRAME_HEADER_BYTES = 24;
 const CHUNK_BYTES = 1024 * 1024;
 
-const walOf = (databasePath: string) => `${databasePath}-wal`;
+export const walOf = (databasePath: string) => `${databasePath}-wal`;
 
 /**
  * Rewrites the WAL byte for byte, if it exists. If the previous process hit a failed sync and was

@@ -20,6 +20,7 @@ import { createControllerApp } from "../http/controller/app.ts";
 import { ControllerMetrics } from "../http/metrics/controller.ts";
 import { errorAnswer } from "../http/response/answers.ts";
 import { injectFaults } from "../transport/detour.ts";
+import { logStrayFiles } from "./load-storage.ts";
 import { type Application, type ServeInput, serveProcess } from "./process.ts";
 import { failStartup, startupStep } from "./start-failure.ts";
 
@@ -103,8 +104,12 @@ async function startOnEtcd(parts: StartParts, etcd: EtcdSettings): Promise<Start
   };
 }
 
-function openDirectory({ settings, closeLast }: StartParts): ControllerStore {
-  const store = openControllerStore({ directory: settings.dataDirectory, nodeId: settings.nodeId });
+function openDirectory({ settings, logger, closeLast }: StartParts): ControllerStore {
+  const store = openControllerStore({
+    directory: settings.dataDirectory,
+    nodeId: settings.nodeId,
+    onStrayFiles: logStrayFiles(logger),
+  });
   closeLast(store);
   return store;
 }

@@ -32,6 +32,8 @@ export interface LoadOptions {
   readonly directory: string | undefined;
   readonly nodeId: string;
   readonly maxMemoryBytes: number;
+  /** Whether the settings make this a node without peers. */
+  readonly isSingle?: boolean;
   readonly logger: Logger;
   readonly garbage: YoungGarbage;
   /** Ends the load, which then rejects with the signal's reason. */
@@ -77,7 +79,9 @@ export async function loadStorage(options: LoadOptions): Promise<NodeStorage> {
         image.save(isIntact ? replicas : new Map());
       }),
   });
-  const opening = { directory, nodeId, maxMemoryBytes };
+  const { isSingle = false } = options;
+  const onStrayFiles = isSingle ? logStrayFiles(logger) : undefined;
+  const opening = { directory, nodeId, maxMemoryBytes, isSingle, onStrayFiles };
   // This way reads a partition only when it is opened, which is too late to refuse a damaged file.
   if (bytes < LARGE_BYTES && !image.exists && snapshotsIn(directory).length === 0) {
     return serving(openSqliteStorage(opening));
@@ -129,6 +133,13 @@ function progressOf(totalBytes: number, { onProgress }: LoadOptions) {
 interface GroupLoad extends LoadOptions {
   readonly image: RestartImage;
   onLoaded(bytes: number): void;
+}
+
+export function logStrayFiles(logger: Logger): (paths: readonly string[]) => void {
+  const reason =
+    "The database was restored over the files of another run, whose writes do not apply to it. " +
+    "Those files were set aside, and may be deleted.";
+  return (paths) => logger.warn("storage.restored", { files: paths.join(), reason });
 }
 
 /** Adds every stored group to `groups`, with its entries in memory. */

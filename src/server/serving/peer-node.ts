@@ -234,8 +234,14 @@ async function openStorage<S extends PeerSettings>(
   const { dataDirectory: directory } = configured;
   const report = (phrase: string) => (host.progress = phrase);
   const parts = { logger, signal, report, garbage: host.garbage, onProgress: loadingPort?.report };
-  const storage = await loadStorage({ ...configured, directory, ...parts });
+  const isSingle = namesNoPeer(configured);
+  const storage = await loadStorage({ ...configured, directory, isSingle, ...parts });
   return extendStorage(storage, directory, extension);
+}
+
+function namesNoPeer(settings: PeerSettings): boolean {
+  if (settings.role !== "leader") return false;
+  return settings.followers.length === 0 && (settings.members?.length ?? 1) === 1;
 }
 
 function startServing(served: Served, hasRedisPort: boolean): void {

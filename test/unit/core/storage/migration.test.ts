@@ -84,9 +84,11 @@ test("the log that a crash of 0.1 or 0.2 left is replayed, and the file keeps it
   const log = new CommitLog(databaseIn(directory), 7);
   {
     using database = openDatabase(databaseIn(directory));
-    new Tables(database).log = log.start;
+    new Tables(database).log = { ...log.start, number: 1 };
   }
   const record = log.encode([]);
+  // Those releases number their records from 1.
+  record.writeDoubleLE(1, 16);
   sealedChanges(side, logged).copy(record, 24);
   log.reserve(record.length);
   log.append(record);

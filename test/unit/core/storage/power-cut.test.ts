@@ -8,6 +8,7 @@ import { own } from "#base/files/drive.ts";
 import { type Random, randomBelow } from "#base/random.ts";
 import type { RecordChange } from "#core/contracts/interfaces/controller-store.ts";
 import { type GroupChange, levelChange, StorageError } from "#core/contracts/interfaces/storage.ts";
+import { emptyRecord } from "#core/contracts/protocol/group-record.ts";
 import { openSqliteStorage } from "#core/storage/sqlite.ts";
 import { openControllerStore } from "#core/storage/sqlite-controller.ts";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
@@ -52,9 +53,10 @@ const nodeStorage = (
   spanBytesMax: number,
   checkpointPages: number,
   compactionSteps = 0,
+  { isSingle = false } = {},
 ): StoreKind<readonly GroupChange[]> => ({
   open(directory) {
-    const options = { directory, nodeId: "node", spanBytesMax, checkpointPages };
+    const options = { directory, nodeId: "node", spanBytesMax, checkpointPages, isSingle };
     const storage = openSqliteStorage({ ...options, ...EAGER });
     const compact = compactEndlessly(storage);
     let commits = 0;
@@ -286,6 +288,17 @@ describe.if(canEmulate)("after failed syncs and a power cut", () => {
     test.if(LONG_SUITE)("at every write and sync", () => {
       expect(assertAll(/^/, commits, kinds, { numRuns: 1, powerCuts: 1 })).toBeGreaterThan(0);
     });
+  });
+
+  test("a single leader never has a row that is newer than its log", () => {
+    const record = { ...emptyRecord("memory"), led: 1, promised: 1 };
+    const commits = Array.from({ length: 12 }, (_, sequence): GroupChange[] => {
+      const entries = entriesOf(`${sequence % 3}-`, 9).map((entry) => ({ ...entry, sequence }));
+      return [{ group: 0, entries, record }, levelChange(7)];
+    });
+    const kinds = fc.nat(3).map((steps) => nodeStorage(4_000, 8, steps, { isSingle: true }));
+    const numRuns = Math.ceil(LIVES / 2);
+    expect(assertAll(/^/, fc.constant(commits), kinds, { numRuns })).toBeGreaterThan(0);
   });
 
   test("of any kind, a controller has all its decisions", () => {

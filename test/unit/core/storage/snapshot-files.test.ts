@@ -188,7 +188,7 @@ describe("a node refuses to start, and leaves its files", () => {
       truncateSync(fileIn(directory), length);
       expect(refusalIn(directory)).toBe(sentence(directory, "incomplete"));
       using node = new SnapshotNode(directory);
-      expect(refusalOf(() => node.files.load())).toBe(sentence(directory));
+      expect(refusalOf(() => node.files.load())).toBe(sentence(directory, "incomplete"));
     }
   });
 
