@@ -3,6 +3,7 @@
 import { dlopen } from "bun:ffi";
 import { spawn } from "node:child_process";
 import { appendFileSync, rmSync, writeFileSync } from "node:fs";
+import { basename } from "node:path";
 import { attempt, succeeds } from "#base/attempt.ts";
 import { CommandEnd, EXIT, UsageError } from "#base/exit-code.ts";
 import type { Logger } from "#base/logging/log.ts";
@@ -15,7 +16,8 @@ export const STARTED = "\0";
 /** Unlike Redis, this waits for the start, so that a script gets its errors and its exit code. */
 export function runInBackground([program = "", ...args]: readonly string[], input?: Buffer) {
   const child = spawn(program, args, {
-    argv0: "kvnode",
+    // The name decides the format of new files, and must not imply the command a second time.
+    argv0: basename(process.argv0).startsWith("valkey") ? "valkey" : "kvnode",
     detached: true,
     stdio: ["pipe", "ignore", "pipe"],
     env: { ...process.env, [IN_BACKGROUND]: "1" },

@@ -435,13 +435,16 @@ test("maxmemory holds about as many values as in Redis, and INFO shows its use",
 test("a daemon serves when the command returns, and has a pidfile and a logfile", async () => {
   const [port, cwd] = [freePort(), directory()];
   const stdin = `daemonize yes\nbind 127.0.0.1\nport ${port}\npidfile pid\nlogfile log`;
-  const result = await runKvnode(["redis-server", "--requirepass", PASSWORD, "-"], { cwd, stdin });
+  const command = ["bash", "-c", 'exec -a valkey-server "$@"', "bash", ...KVNODE_COMMAND];
+  const result = await runKvnode(["--requirepass", PASSWORD, "-"], { command, cwd, stdin });
   const pid = Number(fs.readFileSync(join(cwd, "pid")));
   try {
     expect(result).toEqual({ code: 0, stdout: "", stderr: "" });
     const replies = await ask(port, `AUTH ${PASSWORD}`, "INFO server");
     expect(replies).toEqual([OK, expect.stringContaining(`process_id:${pid}`)]);
     expect(commandLineOf(pid)).not.toContain(PASSWORD);
+    await ask(port, `AUTH ${PASSWORD}`, "HSETEX user EX 9999 FIELDS 1 code 7", "SAVE");
+    expect(fs.readFileSync(join(cwd, "dump.rdb"), "latin1")).toStartWith("VALKEY");
     fs.renameSync(join(cwd, "log"), join(cwd, "log.1"));
   } finally {
     process.kill(pid, "SIGTERM");
