@@ -7,8 +7,9 @@ import { BUN } from "./install.mjs";
 import { runInForeground, stepLine } from "./steps.mjs";
 import { expectedSecondsOf } from "./tiers.mjs";
 
-/** Tests of real processes spend much of their time waiting, so workers outnumber cores. */
-const WORKERS = process.env.TEST_WORKERS ?? String(Math.min(8, availableParallelism() + 1));
+/** Tests spend time waiting, so workers outnumber cores. Those of real processes wait longest. */
+const EXTRA_WORKERS = { quick: 1, slow: 2 };
+const WORKERS_MAX = 8;
 const REPORTS = join("dist", "reports");
 const SLOWEST_SHOWN = 10;
 
@@ -50,10 +51,13 @@ export function chooseSeed() {
 
 /** @param {Run} run */
 export function runInParallel(run) {
+  const extra = EXTRA_WORKERS[run.name === "quick" ? "quick" : "slow"];
+  const workers =
+    process.env.TEST_WORKERS ?? String(Math.min(WORKERS_MAX, availableParallelism() + extra));
   // Isolation would load and compile the sources again for each of several hundred files.
-  const args = ["--only-failures", `--parallel=${WORKERS}`, "--no-isolate"];
+  const args = ["--only-failures", `--parallel=${workers}`, "--no-isolate"];
   args.push(`--timings=${writeTimings(run.files ?? [])}`);
-  const env = { ...run.env, ...LATE_JIT, ...FEWER_PAGE_FAULTS, TEST_WORKERS: WORKERS };
+  const env = { ...run.env, ...LATE_JIT, ...FEWER_PAGE_FAULTS, TEST_WORKERS: workers };
   return runTests({ ...run, args, env });
 }
 
