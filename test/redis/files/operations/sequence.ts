@@ -23,8 +23,8 @@ type Pair<T> = Record<(typeof SIDES)[number], T>;
 
 interface Backup extends Pair<string> {
   readonly last: LastRun | undefined;
-  /** Only the archive of a volume that kvnode has stopped in may be unpacked over a used one. */
-  readonly isStopped: boolean;
+  /** Whether it may be unpacked over a used volume, because kvnode had just stopped or saved. */
+  readonly isSettled: boolean;
 }
 
 const dataOf = (server: Server) => server.ask("LRANGE data 0 -1") as Promise<string[]>;
@@ -44,7 +44,7 @@ export class Sequence {
   readonly #backups: Backup[] = [];
   #config: Configuration;
   #last: LastRun | undefined;
-  #isStopped = false;
+  #isSettled = false;
   #isKvnode = false;
   #hasWritten = false;
   #savedIn: Name[] = [];
@@ -240,7 +240,7 @@ export class Sequence {
   #record(data: readonly string[], how: "SIGTERM" | "SIGKILL" | "NOSAVE"): void {
     if (!this.#isKvnode || !persists(this.#config)) return;
     const { appendOnly } = this.#config;
-    this.#isStopped = how !== "SIGKILL";
+    this.#isSettled = how !== "SIGKILL" || this.#savedIn.length > 0;
     this.#last = {
       data,
       appendOnly,
@@ -273,12 +273,12 @@ export class Sequence {
   }
 
   #restoreVolume(backup: Backup): void {
-    const isOverUsed = backup.isStopped && backup.last !== undefined && this.#pick([true, false]);
+    const isOverUsed = backup.isSettled && backup.last !== undefined && this.#pick([true, false]);
     const step = `${isOverUsed ? "unpack over" : "replace"} the volume`;
     this.#onBothSides(`${step} from ${this.#backups.indexOf(backup)}`, (side) => {
       return `${isOverUsed ? "" : "rm -rf ./* && "}${RESTORES.tar(backup[side], ".")}`;
     });
-    [this.#last, this.#isStopped] = [backup.last, backup.isStopped && !isOverUsed];
+    [this.#last, this.#isSettled] = [backup.last, backup.isSettled && !isOverUsed];
   }
 
   #onBothSides(step: string, commandFor: (side: keyof Pair<string>) => string): void {
@@ -290,7 +290,7 @@ export class Sequence {
     const copies = { oracle: this.#newDirectory(), subject: this.#newDirectory() };
     for (const side of SIDES)
       runShell(RESTORES["cp -p"](this.#directories[side], "."), copies[side]);
-    return { ...copies, last: this.#last, isStopped: this.#isStopped };
+    return { ...copies, last: this.#last, isSettled: this.#isSettled };
   }
 
   #configuredFiles(): Name[] {
