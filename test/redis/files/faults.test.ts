@@ -17,8 +17,13 @@ import { EmulatedVolume } from "./emulated-volume.ts";
 import { putRdb, start } from "./in-process.ts";
 
 const newDirectory = temporaryDirectories(FAST_ROOT);
-/** The share of the steps at which a fault happens. */
-const SHARE = byTier({ all: 0.08, long: 1 });
+/** Each test has a fault at one of this many steps, so all offsets together cover every step. */
+const EVERY = byTier({ all: 13, long: 4 });
+const OFFSETS = byTier({ all: [SEED % EVERY], long: [0, 1, 2, 3] });
+const CASES = OFFSETS.flatMap((offset): [string, number, string[]][] => [
+  ["an RDB file", offset, []],
+  ["append-only files", offset, ["--appendonly", "yes"]],
+]);
 
 afterEach(() => void mock.restore());
 
@@ -144,16 +149,14 @@ function mount(volume: EmulatedVolume): Disposable {
   return { [Symbol.dispose]: restore };
 }
 
-describe.if(existsSync("/dev/shm")).each([
-  ["an RDB file", []],
-  ["append-only files", ["--appendonly", "yes"]],
-])("with %s", (_, flags: string[]) => {
+describe.if(existsSync("/dev/shm")).each(CASES)("with %s, from step %d", (_, offset, flags) => {
   test.each(["a kill", "a power failure"])("%s at any step needs no person", async (fault) => {
-    const [life, random] = [new Life(flags), createSeededRandom(SEED)];
-    const volume = new EmulatedVolume(life.directory, random);
+    const life = new Life(flags);
+    const volume = new EmulatedVolume(life.directory, createSeededRandom(SEED + offset));
     const remains: Remains[] = [];
+    let step = 0;
     volume.beforeSync = () => {
-      if (life.allowed.length === 0 || random.next() >= SHARE) return;
+      if (life.allowed.length === 0 || step++ % EVERY !== offset) return;
       const directory = newDirectory();
       if (fault === "a kill") cpSync(life.directory, directory, { recursive: true });
       else volume.cutPower(directory);
@@ -164,13 +167,13 @@ describe.if(existsSync("/dev/shm")).each([
       await life.run();
     }
     mock.restore();
-    expect(remains.length).toBeGreaterThan(50 * SHARE);
+    expect(remains.length).toBeGreaterThan(100 / EVERY);
     for (const each of remains) await check(each, flags);
   });
 
   test("a disk that fills at any step is named, and loses nothing", async () => {
     const full = Object.assign(new Error("full"), { code: "ENOSPC", syscall: "write" });
-    for (let steps = SEED % Math.ceil(1 / SHARE); ; steps += Math.ceil(1 / SHARE)) {
+    for (let steps = offset; ; steps += EVERY) {
       let left = steps;
       for (const name of ["create", "write", "copy", "makeDirectory"] as const) {
         const run = disk[name] as (...args: string[]) => Promise<never>;
