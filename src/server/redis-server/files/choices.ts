@@ -75,9 +75,9 @@ function moveAside(data: string): string {
   return `mv ${shellWord(data)} ${shellWord(stamped(`${data}-`))}`;
 }
 
-/** A copy may have a new file time, so the stamp comes first, unless Redis has appended writes. */
-function describe({ path, stamp, tail }: Found): string {
-  const stampMs = tail === undefined || tail.end === 0 ? stamp?.unixMs : undefined;
-  const ageMs = Date.now() - (stampMs ?? statSync(path).mtimeMs);
+/** A copy may have a new file time, so the label comes first, unless Redis has appended writes. */
+function describe({ path, label, tail }: Found): string {
+  const labelMs = tail === undefined || tail.end === 0 ? label?.unixMs : undefined;
+  const ageMs = Date.now() - (labelMs ?? statSync(path).mtimeMs);
   return `${path} (saved ${duration(Math.max(0, ageMs))} ago)`;
 }

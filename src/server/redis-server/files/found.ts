@@ -7,7 +7,7 @@ import { findAppendOnly } from "../../redis-files/aof/find.ts";
 import { dataEndOf, hasOnlyMarkerAfter } from "../../redis-files/aof/marker.ts";
 import { RedisFileError } from "../../redis-files/records.ts";
 import type { FileSettings } from "../file-settings.ts";
-import { HEAD_BYTES, type Stamp, stampIn } from "./stamp.ts";
+import { HEAD_BYTES, type Label, labelIn } from "./label.ts";
 
 export const FORMATS = ["rdb", "aof"] as const;
 export type Format = (typeof FORMATS)[number];
@@ -26,7 +26,7 @@ export interface Found {
   /** The format, and `SIZE:SUM` for each file, separated by spaces. It leaves out the marker. */
   readonly checksum: string;
   /** Undefined unless kvnode wrote the first file. */
-  readonly stamp: Stamp | undefined;
+  readonly label: Label | undefined;
   /** Undefined for an RDB file, and for a manifest that is damaged or lists nothing. */
   readonly tail: Tail | undefined;
 }
@@ -80,9 +80,9 @@ export async function find(
   const hasManifest = path === manifestOf(files);
   const parts = hasManifest ? (listedIn(path) ?? []) : [path];
   const paths = hasManifest ? [...parts, path] : parts;
-  const stamp = await stampOf(parts[0] ?? path);
+  const label = await labelOf(parts[0] ?? path);
   const withTail = async (tail?: Tail): Promise<Found> => {
-    return { format, path, paths, stamp, tail, checksum: await checksumOf(format, paths, tail) };
+    return { format, path, paths, label, tail, checksum: await checksumOf(format, paths, tail) };
   };
   const last = parts.at(-1);
   if (format === "rdb" || last === undefined) return await withTail();
@@ -123,8 +123,8 @@ async function checksumOfFile(path: string, dataBytes: number | undefined): Prom
   return `${size}:${crc}`;
 }
 
-async function stampOf(path: string): Promise<Stamp | undefined> {
+async function labelOf(path: string): Promise<Label | undefined> {
   await using file = await open(path, "r");
   const { buffer } = await file.read(Buffer.alloc(HEAD_BYTES), 0, HEAD_BYTES, 0);
-  return stampIn(buffer);
+  return labelIn(buffer);
 }

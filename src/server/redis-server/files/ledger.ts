@@ -26,7 +26,7 @@ export interface Contents {
   readonly preserved?: readonly string[] | undefined;
   /** The formats whose marks can be true. By default, all can. */
   readonly complete?: readonly Format[];
-  /** The ID of the last run, and the sequence number in the stamp of its last save. */
+  /** The ID of the last run, and the sequence number in the label of its last save. */
   readonly run?: string;
   readonly sequence?: number;
   /** Whether that run left foreign append-only files unloaded. */

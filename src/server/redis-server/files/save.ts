@@ -9,10 +9,10 @@ import { type FileSettings, persists } from "../file-settings.ts";
 import { COPY_DRAFT, preserve } from "./copies.ts";
 import { disk, namesIn } from "./disk.ts";
 import { checksumOf, FORMATS, type Format, find, listedIn, locate, manifestOf } from "./found.ts";
+import { toFields } from "./label.ts";
 import type { Ledger } from "./ledger.ts";
 import type { Place } from "./marking.ts";
 import { Snapshot } from "./snapshot.ts";
-import { toFields } from "./stamp.ts";
 import { type WritingParts, writeSnapshot } from "./write-snapshot.ts";
 
 export interface SaveParts extends WritingParts {

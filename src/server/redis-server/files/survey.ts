@@ -52,7 +52,7 @@ export async function takeSurvey(files: FileSettings, ledger: Ledger, failure?: 
     rdb: factsOf("rdb"),
     aof: factsOf("aof"),
     isMarked: aof?.tail?.isMarked ?? false,
-    isRdbLatest: rdb?.stamp !== undefined && rdb.stamp.unixMs >= (aof?.stamp?.unixMs ?? 0),
+    isRdbLatest: rdb?.label !== undefined && rdb.label.unixMs >= (aof?.label?.unixMs ?? 0),
   };
   const wasRunning = [`${database}-wal`, ...logPathsOf(database)].some(existsSync);
   return { ...parts, wasRunning, problem: failure?.problem ?? outdated, facts } satisfies Survey;
@@ -64,8 +64,8 @@ type Parts = Pick<Survey, "files" | "data" | "ledger" | "found">;
 export function whyOlderThanSave({ files, data, ledger, found }: Parts, sequence: number) {
   const { run, wasMember } = ledger.contents;
   const save = found[formatOf(files)];
-  if (wasMember || save?.stamp === undefined || save.stamp.run !== run) return undefined;
-  return save.stamp.sequence > sequence ? `${data} is older than ${save.path}` : undefined;
+  if (wasMember || save?.label === undefined || save.label.run !== run) return undefined;
+  return save.label.sequence > sequence ? `${data} is older than ${save.path}` : undefined;
 }
 
 /** Files that Redis would not read must neither stop nor delay the start. */

@@ -1,6 +1,6 @@
 /** The auxiliary field by which a save says when kvnode made it; see ../DESIGN.md. */
 
-export interface Stamp {
+export interface Label {
   /** A random ID of the node's run, in hexadecimal digits. */
   readonly run: string;
   /** The sequence number of the newest write in the save. */
@@ -8,16 +8,16 @@ export interface Stamp {
   readonly unixMs: number;
 }
 
-/** How much of a file's start `stampIn` needs. */
+/** How much of a file's start `labelIn` needs. */
 export const HEAD_BYTES = 256;
 /** One byte of length precedes each string. */
-const STAMP = /\xfa.kvnode-save.([\da-f]+) (\d+) (\d+);/s;
+const LABEL = /\xfa.kvnode-save.([\da-f]+) (\d+) (\d+);/s;
 
-export function toFields({ run, sequence, unixMs }: Stamp): Record<string, string> {
+export function toFields({ run, sequence, unixMs }: Label): Record<string, string> {
   return { "kvnode-save": `${run} ${sequence} ${unixMs};` };
 }
 
-export function stampIn(head: Buffer): Stamp | undefined {
-  const [, run, sequence, unixMs] = STAMP.exec(head.toString("latin1")) ?? [];
+export function labelIn(head: Buffer): Label | undefined {
+  const [, run, sequence, unixMs] = LABEL.exec(head.toString("latin1")) ?? [];
   return run ? { run, sequence: Number(sequence), unixMs: Number(unixMs) } : undefined;
 }
