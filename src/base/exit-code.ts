@@ -7,7 +7,7 @@ export const EXIT = {
   unreachable: 3,
   indeterminate: 4,
   fault: 70,
-  /** EX_TEMPFAIL of sysexits.h. Only `kvnode serve` uses it. */
+  /** EX_TEMPFAIL of sysexits.h. Only the commands that run a node use it. */
   temporary: 75,
 } as const;
 

@@ -64,11 +64,8 @@ export class RecordLoad {
 
   /** Takes the same records again, and writes the evictable keys that fit. */
   async writeEvictable(records: RecordSteps<unknown>): Promise<void> {
-    const {
-      node: { memory },
-      leader,
-      slice,
-    } = this.#parts;
+    const { node, leader, slice } = this.#parts;
+    const { memory } = node;
     const mostBytes = memory.dataLimitBytes + overdraftOf(memory.limitBytes);
     // A cache that loses keys anyway starts within its limit.
     const fitsWhole = leader.replica.bytes + this.#evictableBytes <= mostBytes;

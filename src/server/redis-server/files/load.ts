@@ -43,10 +43,8 @@ interface Source {
 
 /** Resolves once the data is durable. Throws UsageError, and the errors of the disk. */
 export async function load(parts: LoadParts): Promise<Partial<Origin>> {
-  const {
-    found: { path },
-    node,
-  } = parts;
+  const { node, found } = parts;
+  const { path } = found;
   try {
     return await loadFiles(parts);
   } catch (thrown) {

@@ -194,12 +194,10 @@ export class Saves {
           this.#changes - last.changes >= changes && nowMs - last.savedAtMs >= 1_000 * seconds,
       );
     const { rdb, aof } = this.#history;
-    // A node whose first save has failed has no files that could carry the marker.
-    const isAofDue = aof.status === "err" || isDue(aof, DEFAULT_SAVE_RULES);
     if (this.hasJoinedGroup) {
       this.#last = this.#last.then(() => this.#recordMembership()).catch(() => {});
     } else if (isDue(rdb, files.saveRules)) void this.save("background");
-    else if (files.appendOnly && isAofDue) void this.save("rewrite");
+    else if (files.appendOnly && isDue(aof, DEFAULT_SAVE_RULES)) void this.save("rewrite");
   }
 
   async #run(kind: Kind, wanted: readonly Format[], signal: AbortSignal) {

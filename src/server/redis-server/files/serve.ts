@@ -3,7 +3,7 @@ import { accessSync, constants, rmSync } from "node:fs";
 import { join } from "node:path";
 import { poll, unlessAborted } from "#base/clock.ts";
 import { DATA_FOLDER, DATABASE_FILE } from "#base/data-names.ts";
-import { CommandError, UsageError } from "#base/exit-code.ts";
+import { CommandError, EXIT, UsageError } from "#base/exit-code.ts";
 import type { Logger } from "#base/logging/log.ts";
 import { catchStopSignals } from "#base/stop-signals.ts";
 import { type GroupChange, StorageError } from "#core/contracts/interfaces/storage.ts";
@@ -174,7 +174,9 @@ class NodeWithFiles implements Extension {
       }
       const isWatched = await watchAppendOnly(start);
       this.#saves = new Saves({ ...shared, ledger, doubtsMarks: !loads && survey.wasRunning });
-      if (!isWatched) await this.#saves.save("first", ["aof"]);
+      const failure = isWatched ? undefined : await this.#saves.save("first", ["aof"]);
+      // Without a marker, Redis would miss the coming writes in silence.
+      if (failure && files.appendOnly) throw new CommandError(failure, EXIT.temporary);
       stack.defer(addCommands(commandsFor(this.#saves)));
     } catch (error) {
       if (error === parts.stopping.reason) throw error;
