@@ -2,8 +2,9 @@
 import { accessSync, closeSync, constants, rmSync, statSync } from "node:fs";
 import { open } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { setImmediate } from "node:timers/promises";
 import { openFile } from "#base/net/open-files.ts";
+import { systemClock } from "#base/scheduling/system-clock.ts";
+import { runInSlices, UNSTOPPABLE } from "#base/scheduling/time-slice.ts";
 import { withAdvice } from "#core/storage/refused-access.ts";
 import { scanCommands } from "../../redis-files/aof/commands.ts";
 import { hasOnlyMarkerAfter, markerAt } from "../../redis-files/aof/marker.ts";
@@ -16,7 +17,6 @@ import type { Found } from "./found.ts";
 const RESERVE_FILE = "kvnode.reserve";
 /** Enough for a new block in the current file, and in the draft of a save. */
 const RESERVE_BYTES = 16 * 1024;
-const STEPS_PER_TURN = 4_096;
 
 /** Where a marker belongs. */
 export interface Place {
@@ -101,21 +101,13 @@ export async function placeIn({ tail }: Found): Promise<Place | undefined> {
   if (tail.isMarked) return tail;
   await using file = await open(tail.path, "r");
   const { fd } = file;
+  const slice = systemClock.scheduler.slice(UNSTOPPABLE);
   try {
-    const start = isRdb(fd) ? (await resultOf(readRdb(fd, { isPreamble: true }))).end : 0;
-    const { end } = await resultOf(scanCommands({ fd, start, end: tail.end }));
+    const start = isRdb(fd) ? (await runInSlices(readRdb(fd, { isPreamble: true }), slice)).end : 0;
+    const { end } = await runInSlices(scanCommands({ fd, start, end: tail.end }), slice);
     return { path: tail.path, end };
   } catch (error) {
     if (error instanceof RedisFileError) return undefined;
     throw error;
-  }
-}
-
-/** The port answers between the steps. */
-async function resultOf<Result>(steps: Generator<unknown, Result>): Promise<Result> {
-  for (let count = 1; ; count++) {
-    const { done, value } = steps.next();
-    if (done) return value;
-    if (count % STEPS_PER_TURN === 0) await setImmediate();
   }
 }
