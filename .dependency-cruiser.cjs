@@ -386,7 +386,7 @@ module.exports = {
       from: { path: inside("diagnosis") },
       to: [
         inside("diagnosis"),
-        "^src/base/(arrays|loopback|words)\\.ts$",
+        "^src/base/(arrays|loopback|terms|words)\\.ts$",
         "^src/server/contracts/quorum-risk\\.ts$",
       ],
       toTypes: [inside("contracts")],

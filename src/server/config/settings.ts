@@ -3,6 +3,7 @@
  * listed here are computed from several settings, or are never undefined in that role.
  */
 
+import type { TlsPolicy } from "#base/net/tls-policy.ts";
 import type { EtcdSettings } from "./controller-store.ts";
 import type { Role } from "./row.ts";
 import type { SettingName, SettingsOf } from "./table.ts";
@@ -42,21 +43,6 @@ export interface User {
   readonly prefix: string;
   /** The SHA-256 of each password. Undefined if any password will do. */
   readonly hashes: readonly string[] | undefined;
-}
-
-/** How the handshakes on a node's TLS ports differ from the runtime's defaults. */
-export interface TlsPolicy {
-  readonly refusesTls12?: boolean;
-  readonly refusesTls13?: boolean;
-  /** The ciphers of TLS 1.2, in OpenSSL's syntax. */
-  readonly ciphers?: string | undefined;
-  readonly prefersOwnCiphers?: boolean;
-  /** Whether every connection needs a full handshake. */
-  readonly forgetsSessions?: boolean;
-  /** PEM certificates that are trusted like those in TLS_CLIENT_CA. */
-  readonly clientAuthorities?: string | undefined;
-  /** Whether a client may present no certificate. One that it presents must still be trusted. */
-  readonly isCertificateOptional?: boolean;
 }
 
 export interface SecuritySettings {

@@ -239,8 +239,8 @@ test("a wrong configuration exits with 2 and one sentence in Redis's terms", asy
 });
 
 test("a socket alone, with users beside an open default one", async () => {
-  const users =
-    "--user default on nopass '~*' '&*' +@read " + `--user app on '>${PASSWORD}' '~a:*' +@all`;
+  const open = "--user default on nopass '~*' '&*' +@read";
+  const users = `${open} --user app on '>${PASSWORD}' '~a:*' +@all`;
   const node = await start(`--port 0 --unixsocket r.sock --unixsocketperm 770 --save '' ${users}`);
   const path = join(node.cwd, "r.sock");
   expect([fs.statSync(path).mode & 0o777, listeningPorts(node.pid)]).toEqual([0o770, []]);

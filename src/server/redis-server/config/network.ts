@@ -3,10 +3,11 @@
 import { randomBytes } from "node:crypto";
 import { resolve } from "node:path";
 import { isLoopback, isLoopbackHost } from "#base/loopback.ts";
+import type { TlsPolicy } from "#base/net/tls-policy.ts";
 import { named } from "#base/terms.ts";
 import { checkSocketPath } from "../../config/paths.ts";
 import { SettingError } from "../../config/setting.ts";
-import type { GroupNodeSettings, RedisPlace, TlsPolicy, User } from "../../config/settings.ts";
+import type { GroupNodeSettings, RedisPlace, User } from "../../config/settings.ts";
 import type { Parsed } from "../../config/table.ts";
 import { parseAt, type RedisConfig, type Values } from "./read.ts";
 import { tlsFilesOf } from "./tls.ts";

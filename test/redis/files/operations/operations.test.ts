@@ -18,7 +18,7 @@ const newDirectory = temporaryDirectories(FAST_ROOT);
 const counts: Record<string, number> = {};
 
 afterAll(() => {
-  if (process.env.SEQUENCES) console.table(counts);
+  if (process.env.SEQUENCES) process.stderr.write(Bun.inspect.table(counts));
 });
 
 test.if(hasReference()).each(SEEDS)("operations have Redis's results (seed %d)", async (seed) => {
@@ -27,7 +27,7 @@ test.if(hasReference()).each(SEEDS)("operations have Redis's results (seed %d)",
   try {
     for (let round = 0; round < ROUNDS; round++) await sequence.round();
   } catch (error) {
-    console.error(sequence.steps.join("\n"));
+    process.stderr.write(`${sequence.steps.join("\n")}\n`);
     throw error;
   } finally {
     rmSync(root, { recursive: true });
