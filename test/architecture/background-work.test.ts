@@ -20,8 +20,6 @@ const SLICES = {
   // The node serves nobody meanwhile: it is starting, loading a snapshot, or without a leader.
   "core/replication/follower/snapshot-loader.ts": 2,
   "server/http/kv/backup.ts": 1,
-  "server/redis-server/files/load.ts": 1,
-  "server/redis-server/files/marking.ts": 1,
   "server/serving/load-storage.ts": 1,
   // The last save, and one whose replaced entries would otherwise fill the memory.
   "server/redis-server/files/write-snapshot.ts": 1,

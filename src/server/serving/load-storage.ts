@@ -1,5 +1,6 @@
 /** Opens a node's storage. A large directory is loaded in slices, so that `/health` answers. */
 
+import type { StopSignal } from "#base/clock.ts";
 import type { Logger } from "#base/logging/log.ts";
 import type { YoungGarbage } from "#base/memory/young-garbage.ts";
 import { systemClock } from "#base/scheduling/system-clock.ts";
@@ -53,6 +54,11 @@ export interface NodeStorage
   close(replicas?: Map<number, Replica>): void;
 }
 
+/** For work before the node serves, which may also be before the node and its clock exist. */
+export function loadSlice(signal: StopSignal) {
+  return systemClock.scheduler.slice(signal, LOAD_SLICE_MS);
+}
+
 /** Uses memory storage if there is no directory. Rejects with StorageError if it is unusable. */
 export async function loadStorage(options: LoadOptions): Promise<NodeStorage> {
   const { directory, nodeId, maxMemoryBytes, logger, signal, report } = options;
@@ -87,7 +93,7 @@ export async function loadStorage(options: LoadOptions): Promise<NodeStorage> {
     return serving(openSqliteStorage(opening));
   }
 
-  const slice = systemClock.scheduler.slice(signal, LOAD_SLICE_MS);
+  const slice = loadSlice(signal);
   async function run(steps: Iterable<unknown>): Promise<void> {
     for (const _ of steps) {
       if (slice.over) await slice.next();

@@ -15,6 +15,7 @@ import { readRdbInSteps } from "../../redis-files/rdb/read.ts";
 import { readOrigin } from "../../redis-files/rdb/read-start.ts";
 import { type Origin, type RecordSteps, RedisFileError } from "../../redis-files/records.ts";
 import type { ExtensionParts } from "../../serving/extension.ts";
+import { loadSlice } from "../../serving/load-storage.ts";
 import type { FileSettings } from "../file-settings.ts";
 import { type Found, manifestOf } from "./found.ts";
 import { noRoom } from "./load-errors.ts";
@@ -22,8 +23,6 @@ import { sizeOf } from "./load-port.ts";
 import { RecordLoad } from "./load-records.ts";
 import type { StagingStorage } from "./staging-storage.ts";
 
-/** Only probes and handshakes wait for a slice, so it can be longer than usual. */
-const SLICE_MS = 10;
 /** The newest format that Redis 6 reads. */
 const REDIS_6_VERSION = 9;
 
@@ -77,7 +76,7 @@ async function loadFiles(parts: LoadParts): Promise<Partial<Origin>> {
   leader.replica.deferIndexes("random");
   // Batches and TTLs rest on a stored clock.
   node.group.leader?.engine.storeClock();
-  const slice = node.clock.scheduler.slice(stopping, SLICE_MS);
+  const slice = loadSlice(stopping);
   const evicts = files.hasMaxMemory === true && node.memory.eviction !== "none";
   const records = new RecordLoad({ ...parts, slice, evicts });
   const onRead = (bytes: number) => report(loadedBytes + bytes / (evicts ? 2 : 1));

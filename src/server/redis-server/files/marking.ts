@@ -3,7 +3,6 @@ import { accessSync, closeSync, constants, rmSync, statSync } from "node:fs";
 import { open } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { openFile } from "#base/net/open-files.ts";
-import { systemClock } from "#base/scheduling/system-clock.ts";
 import { runInSlices, UNSTOPPABLE } from "#base/scheduling/time-slice.ts";
 import { withAdvice } from "#core/storage/refused-access.ts";
 import { scanCommands } from "../../redis-files/aof/commands.ts";
@@ -11,6 +10,7 @@ import { hasOnlyMarkerAfter, markerAt } from "../../redis-files/aof/marker.ts";
 import { isRdb } from "../../redis-files/aof/read.ts";
 import { readRdb } from "../../redis-files/rdb/read.ts";
 import { RedisFileError } from "../../redis-files/records.ts";
+import { loadSlice } from "../../serving/load-storage.ts";
 import { disk, isDiskFull } from "./disk.ts";
 import type { Found } from "./found.ts";
 
@@ -101,7 +101,7 @@ export async function placeIn({ tail }: Found): Promise<Place | undefined> {
   if (tail.isMarked) return tail;
   await using file = await open(tail.path, "r");
   const { fd } = file;
-  const slice = systemClock.scheduler.slice(UNSTOPPABLE);
+  const slice = loadSlice(UNSTOPPABLE);
   try {
     const start = isRdb(fd) ? (await runInSlices(readRdb(fd, { isPreamble: true }), slice)).end : 0;
     const { end } = await runInSlices(scanCommands({ fd, start, end: tail.end }), slice);
