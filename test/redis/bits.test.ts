@@ -35,9 +35,14 @@ test("a command that changes nothing writes nothing", async () => {
 test("a write beyond the largest value applies nothing of its transaction", async () => {
   using wire = dial(pair.follower);
   await wire.ask("SET kept a");
-  for (const line of [`SETBIT kept ${BITS} 0`, `BITFIELD kept SET i64 ${2 ** 32 - 1} 1`]) {
+  const advised = {
+    [`SETBIT kept ${BITS} 0`]: "raise MAX_VALUE_BYTES",
+    // No setting allows a value of 512 MiB.
+    [`BITFIELD kept SET i64 ${2 ** 32 - 1} 1`]: "split it",
+  };
+  for (const [line, advice] of Object.entries(advised)) {
     await wire.pipelined(["MULTI", "SETBIT kept 0 1", line]);
-    expect(await wire.ask("EXEC")).toContain("raise MAX_VALUE_BYTES");
+    expect(await wire.ask("EXEC")).toContain(advice);
   }
   expect(await wire.ask("GET kept")).toBe(bulk("a"));
 });
