@@ -130,7 +130,9 @@ describe.skipIf(!HAS_ETCD)("the store in etcd", () => {
   });
 
   test("continues at another endpoint when a member is killed or frozen", async () => {
-    const members = await startEtcdCluster(newDirectory(), { size: 3 });
+    // This is etcd's default. An unplanned election would drop the commit, which is sent only once.
+    const flags = ["--election-timeout=1000"];
+    const members = await startEtcdCluster(newDirectory(), { size: 3, flags });
     await using first = members[0] as EtcdServer;
     await using second = members[1] as EtcdServer;
     await using third = members[2] as EtcdServer;
@@ -141,7 +143,7 @@ describe.skipIf(!HAS_ETCD)("the store in etcd", () => {
     await first.kill();
     await renews();
     await first.start();
-    second.signal("SIGSTOP");
+    await second.freeze();
     await renews();
     await waitUntil(() => store.observe().catch(() => false), { what: "a leader of etcd" });
     await leadership.commit([worker("w1")]);

@@ -1,5 +1,5 @@
 /** Real etcd servers on free ports. Tests that use them need `skipIf(!HAS_ETCD)`. */
-import { cpSync, rmSync } from "node:fs";
+import { cpSync, existsSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { call } from "../http/call.ts";
 import { has } from "../runner/needs.ts";
@@ -35,6 +35,13 @@ export class EtcdServer implements AsyncDisposable {
 
   signal(signal: NodeJS.Signals): void {
     this.#process?.kill(signal);
+  }
+
+  /** On a busy machine, some threads keep answering for a while after the signal was sent. */
+  async freeze(): Promise<void> {
+    this.signal("SIGSTOP");
+    const path = `/proc/${this.#process?.pid}/stat`;
+    if (existsSync(path)) await waitUntil(() => /\) T /.test(readFileSync(path, "utf8")));
   }
 
   async kill(): Promise<void> {
