@@ -53,7 +53,9 @@ const CLIENT_DATA = new Set(["key", "text", "what", "asked"]);
 
 function showHttps(fields: LogFields): LogFields {
   const shown = Object.entries(fields).map(([field, value]) => {
-    const isKept = value === undefined || CLIENT_DATA.has(field);
+    // A worker or member that joins is audited with its address.
+    const namesNode = value instanceof Object && "address" in value;
+    const isKept = value === undefined || (CLIENT_DATA.has(field) && !namesNode);
     return [field, isKept ? value : JSON.parse(withHttps(JSON.stringify(value)))];
   });
   return Object.fromEntries(shown);
