@@ -197,7 +197,8 @@ test("CONFIG SET accepts what CONFIG GET shows, and otherwise applies nothing", 
   const pairs = shown.split("\r\n").filter((_, at) => at > 0 && at % 2 === 0);
   expect(await wire.ask(["CONFIG", "SET", ...pairs])).toBe("+OK\r\n");
   for (const other of ["timeout 1", "nosuch undefined"]) {
-    expect(await wire.ask(`CONFIG SET notify-keyspace-events KA ${other}`)).toContain("use flags");
+    const reply = await wire.ask(`CONFIG SET notify-keyspace-events KA ${other}`);
+    expect(reply).toContain("when the node starts");
   }
   expect(await wire.ask("CONFIG GET *")).toBe(shown);
 });
