@@ -6,10 +6,10 @@ import { attempt } from "#base/attempt.ts";
 import type { Cancel } from "#base/clock.ts";
 import type { Logger } from "#base/logging/log.ts";
 import { TRUST_INTERMEDIATES } from "#base/net/tls-failure.ts";
-import type { TlsPolicy } from "#base/net/tls-policy.ts";
 import { Owner } from "#base/scheduling/owner.ts";
 import { systemClock } from "#base/scheduling/system-clock.ts";
 import { named } from "#base/terms.ts";
+import type { TlsPolicy } from "#base/tls-policy.ts";
 import { type CertificateFile, ExpiryWatch } from "./certificate-expiry.ts";
 import { type FileText, pollFiles } from "./poll-files.ts";
 

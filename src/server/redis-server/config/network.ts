@@ -3,8 +3,8 @@
 import { randomBytes } from "node:crypto";
 import { resolve } from "node:path";
 import { isLoopback, isLoopbackHost } from "#base/loopback.ts";
-import type { TlsPolicy } from "#base/net/tls-policy.ts";
 import { named } from "#base/terms.ts";
+import type { TlsPolicy } from "#base/tls-policy.ts";
 import { checkSocketPath } from "../../config/paths.ts";
 import { SettingError } from "../../config/setting.ts";
 import type { GroupNodeSettings, RedisPlace, User } from "../../config/settings.ts";
