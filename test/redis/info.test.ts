@@ -1,7 +1,9 @@
 /** INFO and COMMAND, compared with a real Redis and read by the programs that operators use. */
+
 import { beforeAll, expect, test } from "bun:test";
 import { networkInterfaces } from "node:os";
 import { Redis } from "ioredis";
+import { CATEGORIES } from "#server/redis/commands/table/command.ts";
 import { adviceFor } from "#server/redis/commands/table/refusals.ts";
 import { COMMANDS, PARENTS } from "#server/redis/commands/table/table.ts";
 import { freePort } from "../support/processes/free-port.ts";
@@ -76,6 +78,7 @@ const FLAGS: Record<string, RegExp | null> = {
   readonly: null,
   pubsub: null,
   blocking: null,
+  fast: null,
   no_auth: null,
   movablekeys: null,
   admin: /^(client\|(list|unblock|no-evict)|config\|get|module\|list)$/,
@@ -83,16 +86,14 @@ const FLAGS: Record<string, RegExp | null> = {
   noscript: /^(flush|command|slowlog|read(only|write))|help$/,
 };
 
-const CATEGORIES = `keyspace read write set sortedset list hash string bitmap hyperloglog stream geo
-pubsub blocking connection transaction scripting`.split(/\s/);
-
-/** The name, arity, flags and key positions. */
+/** The name, arity, flags, key positions and categories. */
 async function signatureOf(wire: Wire, name: string): Promise<string> {
   const words = (await wire.ask(`COMMAND INFO ${name}`)).split("\r\n");
   const end = 6 + Number(words[5]?.slice(1));
   const flags = words.slice(6, end).map((word) => word.slice(1));
   const shared = flags.filter((flag) => flag in FLAGS && !FLAGS[flag]?.test(name));
-  return [name, words[4], ...shared, ...words.slice(end, end + 3)].join(" ");
+  const categoriesEnd = end + 4 + Number(words[end + 3]?.slice(1));
+  return [name, words[4], ...shared, ...words.slice(end, categoriesEnd)].join(" ");
 }
 
 /** The first server that has the command, by the version in its row. */
@@ -132,9 +133,10 @@ test.each(REFERENCED.filter((one): one is Reference => one !== undefined && hasR
       using wire = dial(follower);
       expect(await describeAll(wire)).toEqual(await describeAll(redis));
       expect(await wire.ask("COMMAND INFO xinfo")).toContain("xinfo|groups\r\n:3\r\n");
-      for (const filter of ["PATTERN xgroup*", ...CATEGORIES.map((name) => `ACLCAT ${name}`)]) {
+      const filters = ["PATTERN xgroup*", "ACLCAT slow"].map((it) => `COMMAND LIST FILTERBY ${it}`);
+      for (const filter of [...filters, ...CATEGORIES.map((name) => `ACL CAT ${name}`)]) {
         const listed = async (at: Wire) => {
-          const names = (await at.ask(`COMMAND LIST FILTERBY ${filter}`)).split("\r\n");
+          const names = (await at.ask(filter)).split("\r\n");
           return [filter, ...shared.map(([name]) => name).filter((name) => names.includes(name))];
         };
         expect(await listed(wire)).toEqual(await listed(redis));
@@ -150,6 +152,7 @@ CLIENT KILL ID 999 SKIPME|CLIENT KILL SKIPME x|CLIENT UNBLOCK x|CLIENT UNBLOCK 9
 @XREADGROUP GROUP streams c STREAMS a >
 COMMAND GETKEYSANDFLAGS SET a get|COMMAND GETKEYSANDFLAGS BITFIELD a SET u8 0 1
 CLIENT NO-EVICT on|CLIENT NO-EVICT x|ACL WHOAMI|ACL WHOAMI x|ACL|ACL x|MODULE LIST|MODULE x
+ACL CAT|ACL CAT all|ACL CAT a b
 CLUSTER INFO|cluster slots|CLUSTER KEYSLOT a|CONFIG SET maxmemory-policy NoEviction timeout 0
 CONFIG SET appendonly no notify-keyspace-events |CONFIG SET save |CONFIG SET timeout 0 TIMEOUT 0
 WAITAOF 0 0 0|WAITAOF 1 0 0|WAITAOF 2 0 0|WAITAOF x 0 0|WAITAOF 0 -1 0|WAITAOF 0 x 0|WAITAOF 1 0 -1

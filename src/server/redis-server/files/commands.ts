@@ -34,6 +34,7 @@ export function commandsFor(saves: Saves): Commands {
     lastsave: {
       summary: "Reads the Unix time of the last save.",
       ...FACTS,
+      fast: true,
       ...atNode(1, () => integer(saves.lastSave), ADMIN),
     },
     shutdown: {

@@ -45,7 +45,7 @@ const COMMANDS = inGroup("server", {
   save: row(1, refuse),
   bgsave: row(-1, refuse),
   bgrewriteaof: row(1, refuse),
-  lastsave: row(1, lastSave),
+  lastsave: { ...row(1, lastSave), fast: true },
   shutdown: row(-1, shutDown),
 });
 

@@ -60,6 +60,8 @@ export interface CommandFacts extends Documented {
    * workers take their jobs.
    */
   readonly removes?: boolean;
+  /** Redis has it in the ACL category `fast`. All others are in `slow`. */
+  readonly fast?: boolean;
   /** The flags of COMMAND INFO that do not follow from how it runs. */
   readonly flags?: readonly ("readonly" | "denyoom" | "blocking")[] | undefined;
   /** Redis reports these in the place of keys. */

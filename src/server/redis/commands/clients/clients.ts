@@ -16,6 +16,7 @@ export const CLIENTS = inGroup("connection", {
     syntax: "[TYPE <NORMAL | PUBSUB> | ID client-id [client-id ...]]",
     since: "2.4.0",
     level: 5,
+    categories: ["admin", "dangerous", "connection"],
     ...atNode(-2, list),
   },
   "client|kill": {
@@ -32,6 +33,7 @@ export const CLIENTS = inGroup("connection", {
     syntax: "client-id [TIMEOUT | ERROR]",
     since: "5.0.0",
     level: 5,
+    categories: ["admin", "dangerous", "connection"],
     ...atNode(-3, unblock),
   },
   "client|reply": {
@@ -54,6 +56,7 @@ export const CLIENTS = inGroup("connection", {
     syntax: "<ON | OFF>",
     since: "7.0.0",
     level: 5,
+    categories: ["admin", "dangerous", "connection"],
     // It exempts from `maxmemory-clients`, which kvnode does not have.
     ...atNode(3, ignoreSwitch),
   },

@@ -25,6 +25,7 @@ export const TRANSACTIONS = inGroup("transactions", {
     summary: "Starts queuing commands for EXEC.",
     since: "1.2.0",
     level: 5,
+    fast: true,
     ...atNode(1, begin, IMMEDIATE),
   },
   exec: {
@@ -37,6 +38,7 @@ export const TRANSACTIONS = inGroup("transactions", {
     summary: "Drops the queued commands.",
     since: "2.0.0",
     level: 5,
+    fast: true,
     ...atNode(1, discard, IMMEDIATE),
   },
   watch: {
@@ -44,6 +46,7 @@ export const TRANSACTIONS = inGroup("transactions", {
     syntax: "key [key ...]",
     since: "2.2.0",
     level: 5,
+    fast: true,
     keyFlags: ["RO"],
     ...atNode(-2, watch, { ...IMMEDIATE, keys: [1, -1, 1] }),
   },
@@ -51,6 +54,7 @@ export const TRANSACTIONS = inGroup("transactions", {
     summary: "Cancels every WATCH of this connection.",
     since: "2.2.0",
     level: 5,
+    fast: true,
     ...atNode(1, unwatch),
   },
 });

@@ -31,6 +31,7 @@ export const PUBSUB = inGroup("pubsub", {
     syntax: "channel message",
     since: "2.0.0",
     level: 5,
+    fast: true,
     ...publishing("channel"),
   },
   spublish: {
@@ -38,6 +39,7 @@ export const PUBSUB = inGroup("pubsub", {
     syntax: "shardchannel message",
     since: "7.0.0",
     level: 5,
+    fast: true,
     shardChannels: [1, 1, 1],
     ...publishing("shard"),
   },

@@ -27,6 +27,7 @@ export const SESSION = inGroup("connection", {
     syntax: "[protover [AUTH username password] [SETNAME clientname]]",
     since: "6.0.0",
     level: 5,
+    fast: true,
     ...atNode(-1, hello, { needs: "nothing", slowOnPurpose: true, secretFrom: 2 }),
   },
   auth: {
@@ -34,18 +35,21 @@ export const SESSION = inGroup("connection", {
     syntax: "[username] password",
     since: "1.0.0",
     level: 5,
+    fast: true,
     ...atNode(-2, auth, { needs: "nothing", slowOnPurpose: true, secretFrom: 1 }),
   },
   quit: {
     summary: "Ends the connection after the pending replies.",
     since: "1.0.0",
     level: 5,
+    fast: true,
     ...atNode(-1, quit, { needs: "nothing", inMulti: "immediate", whileSubscribed: true }),
   },
   reset: {
     summary: "Returns the connection to its initial state.",
     since: "6.2.0",
     level: 5,
+    fast: true,
     ...atNode(1, reset, { needs: "nothing", inMulti: "immediate", whileSubscribed: true }),
   },
   ping: {
@@ -53,6 +57,7 @@ export const SESSION = inGroup("connection", {
     syntax: "[message]",
     since: "1.0.0",
     level: 5,
+    fast: true,
     ...atNode(-1, pingFrom, { whileSubscribed: true, inScript: ping }),
   },
   echo: {
@@ -60,6 +65,7 @@ export const SESSION = inGroup("connection", {
     syntax: "message",
     since: "1.0.0",
     level: 5,
+    fast: true,
     ...atNode(2, echo, { inScript: echo }),
   },
   select: {
@@ -67,18 +73,21 @@ export const SESSION = inGroup("connection", {
     syntax: "index",
     since: "1.0.0",
     level: 5,
+    fast: true,
     ...atNode(2, select, { inMulti: "selects", inScript: select }),
   },
   readonly: {
     summary: "Lets this connection read from the local replica, which may be stale.",
     since: "3.0.0",
     level: 5,
+    fast: true,
     ...atNode(1, (_, client) => allowStaleReads(client, true)),
   },
   readwrite: {
     summary: "Returns this connection to fresh reads.",
     since: "3.0.0",
     level: 5,
+    fast: true,
     ...atNode(1, (_, client) => allowStaleReads(client, false)),
   },
   client: {
@@ -147,6 +156,7 @@ export const SESSION = inGroup("connection", {
     since: "4.0.0",
     group: "server",
     level: 5,
+    categories: ["admin", "dangerous"],
     ...atNode(2, () => array([])),
   },
 });

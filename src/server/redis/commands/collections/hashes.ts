@@ -38,6 +38,7 @@ export const HASHES = inGroup("hash", {
     syntax: "key field",
     since: "2.0.0",
     level: 5,
+    fast: true,
     ...reading(open, 3, (hash, [, , field = ""], session) => bulkOrNil(hash.get(field), session)),
   },
   hmget: {
@@ -45,6 +46,7 @@ export const HASHES = inGroup("hash", {
     syntax: "key field [field ...]",
     since: "2.0.0",
     level: 5,
+    fast: true,
     ...reading(open, -3, (hash, args, session) =>
       array(args.slice(2).map((field) => bulkOrNil(hash.get(field), session))),
     ),
@@ -54,6 +56,7 @@ export const HASHES = inGroup("hash", {
     syntax: "key field",
     since: "2.0.0",
     level: 5,
+    fast: true,
     keyFlags: ["RO"],
     ...reading(open, 3, (hash, [, , field = ""]) => integer(hash.lengthOf(field) !== undefined)),
   },
@@ -62,6 +65,7 @@ export const HASHES = inGroup("hash", {
     syntax: "key field",
     since: "3.2.0",
     level: 5,
+    fast: true,
     keyFlags: ["RO"],
     ...reading(open, 3, (hash, [, , field = ""]) => integer(hash.lengthOf(field) ?? 0)),
   },
@@ -70,6 +74,7 @@ export const HASHES = inGroup("hash", {
     syntax: "key",
     since: "2.0.0",
     level: 5,
+    fast: true,
     keyFlags: ["RO"],
     ...reading(open, 2, (hash) => integer(hash.size)),
   },
@@ -113,6 +118,7 @@ export const HASHES = inGroup("hash", {
     syntax: "key field value [field value ...]",
     since: "2.0.0",
     level: 5,
+    fast: true,
     keyFlags: ["RW update"],
     ...writes(-4, changes("h hset"), (args, session, view) => integer(setAll(args, session, view))),
   },
@@ -121,6 +127,7 @@ export const HASHES = inGroup("hash", {
     syntax: "key field value [field value ...]",
     since: "2.0.0",
     level: 5,
+    fast: true,
     keyFlags: ["RW update"],
     ...writes(-4, changes("h hset"), (args, session, view) => {
       setAll(args, session, view);
@@ -132,6 +139,7 @@ export const HASHES = inGroup("hash", {
     syntax: "key field value",
     since: "2.0.0",
     level: 5,
+    fast: true,
     keyFlags: ["RW insert"],
     ...writes(4, changes("h hset"), (args, session, view) => {
       const isAbsent = open(args[1], session, view).lengthOf(args[2] ?? "") === undefined;
@@ -143,6 +151,7 @@ export const HASHES = inGroup("hash", {
     syntax: "key field [field ...]",
     since: "2.0.0",
     level: 5,
+    fast: true,
     keyFlags: ["RW delete"],
     removes: true,
     ...deleting(open, "h hdel"),
@@ -152,6 +161,7 @@ export const HASHES = inGroup("hash", {
     syntax: "key field increment",
     since: "2.0.0",
     level: 5,
+    fast: true,
     ...writes(4, changes("h hincrby"), increment),
   },
   hincrbyfloat: {
@@ -159,6 +169,7 @@ export const HASHES = inGroup("hash", {
     syntax: "key field increment",
     since: "2.6.0",
     level: 5,
+    fast: true,
     ...writes(4, changes("h hincrbyfloat"), addDecimal),
   },
 });

@@ -30,6 +30,7 @@ export const EXPIRY = inGroup("generic", {
     syntax: "key",
     since: "1.0.0",
     level: 5,
+    fast: true,
     ...timeLeft(1_000),
   },
   pttl: {
@@ -37,6 +38,7 @@ export const EXPIRY = inGroup("generic", {
     syntax: "key",
     since: "2.6.0",
     level: 5,
+    fast: true,
     ...timeLeft(1),
   },
   expiretime: {
@@ -44,6 +46,7 @@ export const EXPIRY = inGroup("generic", {
     syntax: "key",
     since: "7.0.0",
     level: 5,
+    fast: true,
     ...expiryTime(1_000),
   },
   pexpiretime: {
@@ -51,6 +54,7 @@ export const EXPIRY = inGroup("generic", {
     syntax: "key",
     since: "7.0.0",
     level: 5,
+    fast: true,
     ...expiryTime(1),
   },
   expire: {
@@ -58,6 +62,7 @@ export const EXPIRY = inGroup("generic", {
     syntax: "key seconds [NX | XX | GT | LT]",
     since: "1.0.0",
     level: 5,
+    fast: true,
     keyFlags: ["RW update"],
     removes: true,
     ...expire("expire", "EX"),
@@ -67,6 +72,7 @@ export const EXPIRY = inGroup("generic", {
     syntax: "key milliseconds [NX | XX | GT | LT]",
     since: "2.6.0",
     level: 5,
+    fast: true,
     keyFlags: ["RW update"],
     removes: true,
     ...expire("pexpire", "PX"),
@@ -76,6 +82,7 @@ export const EXPIRY = inGroup("generic", {
     syntax: "key unix-time-seconds [NX | XX | GT | LT]",
     since: "1.2.0",
     level: 5,
+    fast: true,
     keyFlags: ["RW update"],
     removes: true,
     ...expire("expireat", "EXAT"),
@@ -85,6 +92,7 @@ export const EXPIRY = inGroup("generic", {
     syntax: "key unix-time-milliseconds [NX | XX | GT | LT]",
     since: "2.6.0",
     level: 5,
+    fast: true,
     keyFlags: ["RW update"],
     removes: true,
     ...expire("pexpireat", "PXAT"),
@@ -94,6 +102,7 @@ export const EXPIRY = inGroup("generic", {
     syntax: "key",
     since: "2.2.0",
     level: 5,
+    fast: true,
     keyFlags: ["RW update"],
     removes: true,
     ...planWrite(2, (key) => ({

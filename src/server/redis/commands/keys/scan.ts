@@ -58,6 +58,7 @@ export const SCANS = inGroup("generic", {
     since: "1.0.0",
     group: "server",
     level: 5,
+    fast: true,
     categories: ["keyspace"],
     ...atNode(1, count, { inMulti: "lists", inScript: countInScript }),
   },

@@ -36,6 +36,7 @@ export const CONFIG = inGroup("server", {
     syntax: "parameter [parameter ...]",
     since: "2.0.0",
     level: 5,
+    categories: ["admin", "dangerous"],
     ...atNode(-3, get, { evaluate }),
   },
   "config|set": {

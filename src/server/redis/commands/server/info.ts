@@ -32,6 +32,7 @@ export const INFO = inGroup("server", {
     summary: "Reads this node's wall clock.",
     since: "2.6.0",
     level: 5,
+    fast: true,
     ...atNode(1, time, { inScript: time }),
   },
 });

@@ -12,6 +12,8 @@ export const SENTINEL = inGroup("server", {
     summary: "Reports this node as a master, because every node accepts writes.",
     since: "2.8.12",
     level: 5,
+    categories: ["admin", "dangerous"],
+    fast: true,
     ...atNode(1, role),
   },
   sentinel: {
@@ -19,12 +21,14 @@ export const SENTINEL = inGroup("server", {
     since: "2.8.4",
     helpSince: "6.2.0",
     level: 5,
+    categories: ["connection"],
   },
   "sentinel|get-master-addr-by-name": {
     summary: "Returns the leader's host and port.",
     syntax: "master-name",
     since: "2.8.4",
     level: 5,
+    categories: ["connection"],
     ...atNode(3, masterAddress),
   },
   "sentinel|master": {
@@ -32,6 +36,7 @@ export const SENTINEL = inGroup("server", {
     syntax: "master-name",
     since: "2.8.4",
     level: 5,
+    categories: ["connection"],
     ...byName(async (client) =>
       describeMaster(client, (await masterFor(client)) ?? namesNobody(client)),
     ),
@@ -40,6 +45,7 @@ export const SENTINEL = inGroup("server", {
     summary: "Describes the leader, in a list of one.",
     since: "2.8.4",
     level: 5,
+    categories: ["connection"],
     // redis-py goes on to the next sentinel after an empty list, but not after an error.
     ...atNode(2, async (_, client) => {
       const master = await masterFor(client);
@@ -51,6 +57,7 @@ export const SENTINEL = inGroup("server", {
     syntax: "master-name",
     since: "2.8.4",
     level: 5,
+    categories: ["connection"],
     ...byName(describeOthers),
   },
   "sentinel|replicas": {
@@ -58,6 +65,7 @@ export const SENTINEL = inGroup("server", {
     syntax: "master-name",
     since: "5.0.0",
     level: 5,
+    categories: ["connection"],
     ...byName(() => array([])),
   },
   "sentinel|slaves": {
@@ -65,6 +73,7 @@ export const SENTINEL = inGroup("server", {
     syntax: "master-name",
     since: "2.8.0",
     level: 5,
+    categories: ["connection"],
     ...byName(() => array([])),
   },
 });

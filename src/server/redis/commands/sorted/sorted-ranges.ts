@@ -35,6 +35,7 @@ export const SORTED_RANGES = inGroup("sorted-set", {
     syntax: "key min max",
     since: "2.0.0",
     level: 5,
+    fast: true,
     ...counting("score"),
   },
   zlexcount: {
@@ -42,6 +43,7 @@ export const SORTED_RANGES = inGroup("sorted-set", {
     syntax: "key min max",
     since: "2.8.9",
     level: 5,
+    fast: true,
     ...counting("lex"),
   },
   zrange: {

@@ -30,6 +30,7 @@ export const STREAM_PENDING = inGroup("stream", {
     syntax: "key group id [id ...]",
     since: "5.0.0",
     level: 5,
+    fast: true,
     keyFlags: ["RW update"],
     removes: true,
     ...writes(-4, OWN_EVENTS, (args, session, view) => {
@@ -53,6 +54,7 @@ export const STREAM_PENDING = inGroup("stream", {
       "[RETRYCOUNT count] [FORCE] [JUSTID] [LASTID lastid]",
     since: "5.0.0",
     level: 5,
+    fast: true,
     keyFlags: ["RW update"],
     removes: true,
     ...writes(-6, OWN_EVENTS, claimNamed),
@@ -62,6 +64,7 @@ export const STREAM_PENDING = inGroup("stream", {
     syntax: "key group consumer min-idle-time start [COUNT count] [JUSTID]",
     since: "6.2.0",
     level: 5,
+    fast: true,
     keyFlags: ["RW delete"],
     removes: true,
     ...writes(-6, OWN_EVENTS, claimOldest),

@@ -35,6 +35,7 @@ export const STREAM_READS = inGroup("stream", {
     syntax: "key",
     since: "5.0.0",
     level: 5,
+    fast: true,
     keyFlags: ["RO"],
     ...reading(openStream, 2, (stream) => integer(stream.size)),
   },

@@ -31,6 +31,7 @@ export const STREAMS = inGroup("stream", {
       "[field value ...]",
     since: "5.0.0",
     level: 5,
+    fast: true,
     keyFlags: ["RW update"],
     ...writes(-5, OWN_EVENTS, add),
   },
@@ -51,6 +52,7 @@ export const STREAMS = inGroup("stream", {
     syntax: "key id [id ...]",
     since: "5.0.0",
     level: 5,
+    fast: true,
     keyFlags: ["RW delete"],
     removes: true,
     ...writes(-3, changes("t xdel"), (args, session, view) => {
@@ -64,6 +66,7 @@ export const STREAMS = inGroup("stream", {
     syntax: "key last-id [ENTRIESADDED entries-added] [MAXDELETEDID max-deleted-id]",
     since: "5.0.0",
     level: 5,
+    fast: true,
     keyFlags: ["RW update"],
     ...writes(-3, changes("t xsetid"), setId),
   },

@@ -34,6 +34,7 @@ export const BITMAPS = inGroup("bitmap", {
     syntax: "key offset",
     since: "2.2.0",
     level: 5,
+    fast: true,
     ...reads(3, ([, name, at], session, view) => {
       const offset = toOffset(at);
       return integer(bitAt(readString(name, session, view) ?? "", offset));
@@ -90,6 +91,7 @@ export const BITMAPS = inGroup("bitmap", {
     syntax: "key [GET encoding offset [GET encoding offset ...]]",
     since: "6.0.0",
     level: 5,
+    fast: true,
     ...reads(-2, (args, session, view) => {
       const fields = toFields(args);
       if (endOfWrites(fields) === 0) return array(runFields(args[1], fields, session, view));

@@ -19,6 +19,7 @@ export const COUNTERS = inGroup("string", {
     syntax: "key",
     since: "1.0.0",
     level: 5,
+    fast: true,
     ...planWrite(2, (key) => increment(key, "1")),
   },
   decr: {
@@ -26,6 +27,7 @@ export const COUNTERS = inGroup("string", {
     syntax: "key",
     since: "1.0.0",
     level: 5,
+    fast: true,
     ...planWrite(2, (key) => increment(key, "-1")),
   },
   incrby: {
@@ -33,6 +35,7 @@ export const COUNTERS = inGroup("string", {
     syntax: "key increment",
     since: "1.0.0",
     level: 5,
+    fast: true,
     ...planWrite(3, (key, [, , by]) => increment(key, checked(by))),
   },
   decrby: {
@@ -40,6 +43,7 @@ export const COUNTERS = inGroup("string", {
     syntax: "key decrement",
     since: "1.0.0",
     level: 5,
+    fast: true,
     ...planWrite(3, (key, [, , by]) => {
       if (by === LOWEST) fail("decrement would overflow");
       return increment(key, negated(checked(by)));
@@ -50,6 +54,7 @@ export const COUNTERS = inGroup("string", {
     syntax: "key amount",
     since: "2.6.0",
     level: 5,
+    fast: true,
     ...planWrite(3, (key, [, , by = ""]) => addDecimal(key, by)),
   },
 });

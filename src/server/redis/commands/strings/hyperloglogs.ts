@@ -25,6 +25,7 @@ export const HYPERLOGLOGS = inGroup("hyperloglog", {
     syntax: "key [element [element ...]]",
     since: "2.8.9",
     level: 5,
+    fast: true,
     keyFlags: ["RW insert"],
     ...writes(-2, edits("$ pfadd"), add),
   },

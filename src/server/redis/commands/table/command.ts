@@ -1,7 +1,7 @@
-/** COMMAND, which describes the commands to client libraries and to redis-cli. */
+/** COMMAND and ACL CAT, which describe the commands to client libraries and to redis-cli. */
 
 import { compileGlob } from "#base/glob.ts";
-import { syntaxError } from "../../resp/errors.ts";
+import { badSubcommand, syntaxError } from "../../resp/errors.ts";
 import type { Args } from "../../resp/parser.ts";
 import {
   array,
@@ -33,12 +33,16 @@ interface Table {
 
 type Run = NodeCommand["run"];
 
+/** The ACL categories, in the order in which Redis lists them. */
+export const CATEGORIES: readonly string[] = `keyspace read write set sortedset list hash string
+  bitmap hyperloglog geo stream pubsub admin fast slow blocking dangerous connection transaction
+  scripting`.split(/\s+/);
+
 const NO_KEYS = "-ERR The command has no key arguments\r\n";
 
 /** `table` is filled later, as it includes these commands. */
 export function commandsAbout(table: Table): Commands {
-  const shownTo = ({ server: { isDisabled } }: Client) =>
-    isDisabled ? without(isDisabled, table) : table;
+  const shownTo = (client: Client) => enabledFor(client, table);
   const info: Run = (args, client) => describeAll(args, shownTo(client), client.protocol);
   const getKeys: Run = (args, client) => keysIn(args, shownTo(client), client.protocol);
   return inGroup("server", {
@@ -95,12 +99,25 @@ export function commandsAbout(table: Table): Commands {
       since: "7.0.0",
       level: 5,
       categories: ["connection"],
-      ...atNode(-2, (args, client) => list(args, shownTo(client))),
+      ...atNode(-2, (args, client) => list(args.slice(2), shownTo(client))),
     },
   });
 }
 
-function without(isDisabled: (args: Args) => boolean, table: Table): Table {
+export function commandsAboutCategories(table: Table): Commands {
+  return inGroup("server", {
+    "acl|cat": {
+      summary: "Names the ACL categories, or the commands in one.",
+      syntax: "[category]",
+      since: "6.0.0",
+      level: 7,
+      ...atNode(-2, (args, client) => listCategory(args, enabledFor(client, table))),
+    },
+  });
+}
+
+function enabledFor({ server: { isDisabled } }: Client, table: Table): Table {
+  if (isDisabled === undefined) return table;
   const isShown = (name: string) => !isDisabled(name.split("|"));
   return {
     commands: new Map(table.commands.entries().filter(([name]) => isShown(name))),
@@ -143,7 +160,15 @@ function keysIn([, form = "", ...args]: Args, { names, find }: Table, protocol: 
   return command.keys ? "-ERR Invalid arguments specified for command\r\n" : NO_KEYS;
 }
 
-function list([, , ...filter]: Args, { commands, names }: Table): Reply {
+function listCategory(args: Args, table: Table): Reply {
+  const [, , name] = args;
+  if (args.length > 3) throw badSubcommand(args);
+  if (name === undefined) return array(CATEGORIES.map(bulk));
+  if (!CATEGORIES.includes(name.toLowerCase())) fail(`Unknown category '${name.slice(0, 128)}'`);
+  return list(["filterby", "aclcat", name], table);
+}
+
+function list(filter: Args, { commands, names }: Table): Reply {
   const matches = filterOf(filter.map((arg) => arg.toLowerCase()));
   const all = [...names.union(commands)];
   return array(all.filter((name) => matches(name, commands.get(name))).map(bulk));
@@ -156,32 +181,7 @@ function filterOf(args: Args): (name: string, command: NamedCommand | undefined)
   if (kind === "pattern") return compileGlob(value);
   if (kind === "module") return () => false;
   if (kind !== "aclcat") throw syntaxError();
-  if (value === "fast" || value === "slow") {
-    fail(`Commands are not classed as ${value}; filter by another category.`);
-  }
-  return (_, command) => command !== undefined && categoriesOf(command).includes(value);
-}
-
-/** The ACL categories of the groups that have none of the same name. */
-const CATEGORIES: Partial<Record<CommandGroup, readonly string[]>> = {
-  generic: ["keyspace"],
-  "sorted-set": ["sortedset"],
-  transactions: ["transaction"],
-  server: [],
-};
-
-function ownCategoriesOf({ categories, group }: NamedCommand): readonly string[] {
-  return categories ?? CATEGORIES[group] ?? [group];
-}
-
-function categoriesOf(command: NamedCommand): string[] {
-  const flags = flagsOf(command);
-  return [
-    ...ownCategoriesOf(command),
-    ...flags.filter((flag) => /^(write|admin|blocking)$/.test(flag)),
-    ...(flags.includes("readonly") && command.kind !== "script" ? ["read"] : []),
-    ...(command.needs === "admin" ? ["dangerous"] : []),
-  ];
+  return (_, command) => categoriesOf(command).includes(value);
 }
 
 function subcommandsOf(name: string, commands: Table["commands"]): string[] {
@@ -192,14 +192,16 @@ function subcommandsOf(name: string, commands: Table["commands"]): string[] {
 function infoOf(name: string, commands: Table["commands"], protocol: Protocol): Reply {
   const command = commands.get(name);
   const own = subcommandsOf(name, commands);
+  const categories = categoriesOf(command).map((category) => `@${category}`);
   const none = set(protocol, []);
   return array([
     bulk(name),
     integer(command?.arity ?? -2),
     setOfFlags(command ? flagsOf(command) : [], protocol),
     ...(command?.keys ?? command?.shardChannels ?? [0, 0, 0]).map(integer),
-    // ACL categories, tips and key specifications.
-    ...[none, none, none],
+    setOfFlags(categories, protocol),
+    // Tips and key specifications.
+    ...[none, none],
     own.length > 0 ? array(own.map((each) => infoOf(each, commands, protocol))) : none,
   ]);
 }
@@ -207,6 +209,32 @@ function infoOf(name: string, commands: Table["commands"], protocol: Protocol): 
 function setOfFlags(flags: readonly string[], protocol: Protocol): Reply {
   const lines = flags.map((flag) => `+${flag}\r\n`);
   return set(protocol, lines);
+}
+
+/** The ACL categories of the groups that have none of the same name. */
+const OF_GROUP: Partial<Record<CommandGroup, readonly string[]>> = {
+  generic: ["keyspace"],
+  "sorted-set": ["sortedset"],
+  transactions: ["transaction"],
+  server: [],
+};
+
+function ownCategoriesOf({ categories, group }: NamedCommand): readonly string[] {
+  return categories ?? OF_GROUP[group] ?? [group];
+}
+
+/** `command` is undefined for a parent that can't run by itself. */
+export function categoriesOf(command: NamedCommand | undefined): string[] {
+  if (command === undefined) return ["slow"];
+  const flags = flagsOf(command);
+  const all = [
+    ...ownCategoriesOf(command),
+    ...flags.filter((flag) => /^(write|admin|blocking)$/.test(flag)),
+    ...(flags.includes("readonly") && command.kind !== "script" ? ["read"] : []),
+    ...(command.needs === "admin" ? ["dangerous"] : []),
+    command.fast ? "fast" : "slow",
+  ];
+  return CATEGORIES.filter((category) => all.includes(category));
 }
 
 function flagsOf(command: NamedCommand): string[] {
@@ -221,6 +249,7 @@ function flagsOf(command: NamedCommand): string[] {
     pubsub: ownCategoriesOf(command).includes("pubsub"),
     noscript: !runsInScripts(command),
     blocking: "blocking" in command,
+    fast: command.fast,
     no_auth: needs === "nothing",
     movablekeys: /numkeys|STREAMS|STORE key|BY pattern/.test(syntax),
   };

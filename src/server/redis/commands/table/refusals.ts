@@ -22,7 +22,6 @@ const ADVICE: Readonly<Record<string, string>> = {
   "config|rewrite": "Change the configuration that the node is started with, and restart it.",
   "acl|setuser acl|deluser acl|getuser acl|users acl|list acl|genpass acl|dryrun acl|load acl|save":
     "Manage tokens with `kvnode token`, or users in the configuration of `kvnode redis-server`.",
-  "acl|cat": "List the commands of a category with COMMAND LIST FILTERBY ACLCAT.",
   "acl|log": "Look for failed logins in the node's log.",
   "module|load module|loadex module|unload": "There are no modules; use scripts or functions.",
   "script|debug": "Trace a script with redis.log, which writes to the node's log.",

@@ -7,7 +7,7 @@ import { array, fail, type Reply, ReplyError } from "../../resp/reply.ts";
 import type { Command, Commands, NamedCommand, NodeSession } from "../../session/client.ts";
 import { atNode } from "../toolkit/shapes.ts";
 import { CATALOG } from "./catalog.ts";
-import { commandsAbout, type Parent } from "./command.ts";
+import { commandsAbout, commandsAboutCategories, type Parent } from "./command.ts";
 import { adviceFor } from "./refusals.ts";
 
 /** How many characters of the client's arguments an error message quotes. */
@@ -21,6 +21,7 @@ const DEFAULTS = {
   group: "server",
   level: 0,
   categories: undefined,
+  fast: false,
   flags: undefined,
   keyFlags: undefined,
   removes: false,
@@ -32,7 +33,8 @@ export const PARENTS = new Map<string, Parent>();
 /** Commands without subcommands in lowercase and uppercase, so most lookups need no conversion. */
 const AS_WRITTEN = new Map<string, NamedCommand | undefined>();
 
-const OWN = commandsAbout({ commands: BY_NAME, parents: PARENTS, names: NAMES, find: findCommand });
+const TABLE = { commands: BY_NAME, parents: PARENTS, names: NAMES, find: findCommand };
+const OWN = { ...commandsAbout(TABLE), ...commandsAboutCategories(TABLE) };
 for (const [name, row] of Object.entries({ ...CATALOG, ...OWN })) add(name, row);
 for (const name of NAMES) {
   const parent = PARENTS.get(name);
