@@ -259,6 +259,8 @@ module.exports = {
       from: { path: inside("redis") },
       to: [
         inside("redis", "engine/operations", "engine/types", "security", "net", ...SHARED),
+        // The payloads of DUMP and RESTORE.
+        inside("redis-files"),
         // Scripts and the commands on collections are functions over the view.
         "^src/core/engine/(view|work|key-events)\\.ts$",
         ...OUTSIDE,
@@ -267,9 +269,10 @@ module.exports = {
     }),
     ...only({
       name: "redis-files-need-no-node",
-      comment: "src/server/redis-files serves the CLI too, so it must not import a node's parts",
-      from: { path: inside("server/redis-files") },
-      to: [inside("server/redis-files", "redis", "engine", ...SHARED), ...OUTSIDE],
+      comment:
+        "the code for Redis's files serves the CLI too, so it must not import a node's parts",
+      from: { path: inside("redis-files", "redis-aof") },
+      to: [inside("redis-files", "redis-aof", "redis", "engine", ...SHARED), ...OUTSIDE],
     }),
     ...only({
       name: "http-knows-the-service",
@@ -358,12 +361,10 @@ module.exports = {
         "^src/core/entries/(formats/value|collections/(member-[a-z]+|metadata|stream-[a-z]+|group-records))\\.ts$",
         // Which Redis commands a node has, which a dry run reports before any node exists.
         "^src/server/redis/commands/table/(table|refusals|command)\\.ts$",
-        // The readers and writers of Redis's files.
-        inside("redis-files"),
         // Whether a node would load a function library, likewise.
         "^src/server/redis/(functions/library|lua/(lua|running-time))\\.ts$",
         // Redis's RDB and append-only files, which imports read and exports write.
-        inside("server/redis-files"),
+        inside("redis-files", "redis-aof"),
         // The tokens file format, and secure connections to the nodes of `kvnode cluster`.
         "^src/server/security/(tokens-file|certificates|secure-dialler)\\.ts$",
         "^package\\.json$",

@@ -24,7 +24,7 @@ const UNOWNED_TIMERS_IN = [
   // The interpreter has no clock, and only waits once for the end of the turn.
   "src/server/redis/lua/lua.ts",
   // A replay also runs without a node. It awaits each turn, and stops at its signal.
-  "src/server/redis-files/aof/read.ts",
+  "src/server/redis-aof/read.ts",
 ];
 
 /** Where the clock of the process may be used. Other code gets that of its node or group. */

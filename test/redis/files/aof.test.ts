@@ -14,7 +14,7 @@ import { SEED } from "../../support/runner/seed.ts";
 import { temporaryDirectories } from "../../support/runner/temporary-directory.ts";
 import { byTier } from "../../support/runner/tier.ts";
 import { waitUntil } from "../../support/runner/wait-until.ts";
-import { contentsOf, replayed } from "../../unit/server/redis-files/aof/replayed.ts";
+import { contentsOf, replayed } from "../../unit/server/redis-aof/replayed.ts";
 import { BITMAPS, HYPERLOGLOGS, LARGE_STRINGS } from "../collections/bits.ts";
 import { CONDITIONS } from "../collections/conditions.ts";
 import { GEO } from "../collections/geo.ts";

@@ -7,7 +7,7 @@ import { randomBelow } from "#base/random.ts";
 import { systemClock } from "#base/scheduling/system-clock.ts";
 import type { TimeSlice } from "#base/scheduling/time-slice.ts";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
-import { findAppendOnly } from "#server/redis-files/aof/find.ts";
+import { findAppendOnly } from "#server/redis-aof/find.ts";
 import { disk } from "#server/redis-server/files/disk.ts";
 import { LoadBatch } from "#server/redis-server/files/load-batch.ts";
 import { readRdbFile } from "../../support/data/rdb-files.ts";

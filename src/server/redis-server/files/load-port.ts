@@ -9,7 +9,7 @@ import { LOADING } from "../../redis/dispatch/loading.ts";
 import type { Args } from "../../redis/resp/parser.ts";
 import { fail, integer, type Reply, ReplyError } from "../../redis/resp/reply.ts";
 import type { Client, NodeCommand } from "../../redis/session/client.ts";
-import { findAppendOnly } from "../../redis-files/aof/find.ts";
+import { findAppendOnly } from "../../redis-aof/find.ts";
 import { LoadingPort, type LoadingPortOptions } from "../../serving/loading-port.ts";
 import { freeSocket } from "../../serving/peer-node.ts";
 import type { FileSettings } from "../file-settings.ts";

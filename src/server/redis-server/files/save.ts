@@ -4,7 +4,7 @@ import { basename, dirname, join, relative } from "node:path";
 import { maxOf } from "#base/arrays.ts";
 import type { Logger } from "#base/logging/log.ts";
 import { clockOriginOf } from "#core/engine/wall-clock.ts";
-import { formatManifest } from "../../redis-files/aof/manifest.ts";
+import { formatManifest } from "../../redis-aof/manifest.ts";
 import { type FileSettings, persists } from "../file-settings.ts";
 import { COPY_DRAFT, preserve } from "./copies.ts";
 import { disk, namesIn } from "./disk.ts";

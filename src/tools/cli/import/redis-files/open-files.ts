@@ -3,7 +3,7 @@ import { closeSync, openSync, readdirSync, readSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { succeeds } from "#base/attempt.ts";
-import { findAppendOnly } from "#server/redis-files/aof/find.ts";
+import { findAppendOnly } from "#server/redis-aof/find.ts";
 import { readRdb, verifyRdb } from "#server/redis-files/rdb/read.ts";
 import { RedisFileError, type RedisRecord } from "#server/redis-files/records.ts";
 import { count, printNote } from "../../io/output.ts";
@@ -26,7 +26,7 @@ export async function openRecords(
     if (!hasCommands(fd)) return () => readRdb(fd, LIMITS);
   }
   // It runs commands, so it needs much of the server's code.
-  const { readAppendOnly } = await import("#server/redis-files/aof/read.ts");
+  const { readAppendOnly } = await import("#server/redis-aof/read.ts");
   const options = { ...LIMITS, temporaryDirectory: tmpdir(), loadsTruncated: true };
   const state = cleanup.use(await readAppendOnly(findAppendOnly(path), options));
   if (state.droppedBytes > 0) {

@@ -2,15 +2,15 @@
 import { closeSync, openSync, readSync } from "node:fs";
 import type { StopSignal } from "#base/clock.ts";
 import { KvError } from "#base/errors.ts";
-import { ReplyError } from "../../redis/resp/reply.ts";
-import { type RdbOptions, type RdbSummary, readRdbInSteps } from "../rdb/read.ts";
+import { ReplyError } from "../redis/resp/reply.ts";
+import { type RdbOptions, type RdbSummary, readRdbInSteps } from "../redis-files/rdb/read.ts";
 import {
   type Origin,
   type RecordSteps,
   RedisFileError,
   type RedisRecord,
   withoutPauses,
-} from "../records.ts";
+} from "../redis-files/records.ts";
 import { CommandReader, REPAIR_ADVICE, type Section, scanCommands } from "./commands.ts";
 import { CommandFailure, REWRITE_ADVICE } from "./failure.ts";
 import { type AppendOnlyFiles, inFile } from "./find.ts";

@@ -9,19 +9,19 @@ import { toEntry } from "#core/entries/formats/entry.ts";
 import { ALL_DATABASES, storedKey } from "#core/entries/keys/databases.ts";
 import { Replica } from "#core/entries/replica.ts";
 import { AFTER_ALL } from "#core/entries/store/collection-index.ts";
-import { keysUsedBy } from "../../redis/commands/toolkit/plans.ts";
-import { errorReply, failsOneCommand } from "../../redis/resp/errors.ts";
-import type { Args } from "../../redis/resp/parser.ts";
-import type { Reply } from "../../redis/resp/reply.ts";
+import { keysUsedBy } from "../redis/commands/toolkit/plans.ts";
+import { errorReply, failsOneCommand } from "../redis/resp/errors.ts";
+import type { Args } from "../redis/resp/parser.ts";
+import type { Reply } from "../redis/resp/reply.ts";
 import type {
   NamedCommand,
   PlannedCommand,
   Session,
   ViewCommand,
-} from "../../redis/session/client.ts";
-import { operationsOf } from "../record-operations.ts";
-import type { MembersRecord, StringRecord } from "../records.ts";
-import { storedRecords } from "../stored-records.ts";
+} from "../redis/session/client.ts";
+import { operationsOf } from "../redis-files/record-operations.ts";
+import type { MembersRecord, StringRecord } from "../redis-files/records.ts";
+import { storedRecords } from "../redis-files/stored-records.ts";
 
 export type ValueRecord = StringRecord | MembersRecord;
 

@@ -1,7 +1,7 @@
 /** Finds the files that Redis would load, in either layout. */
 import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
-import { RedisFileError } from "../records.ts";
+import { RedisFileError } from "../redis-files/records.ts";
 import { type ManifestEntry, parseManifest } from "./manifest.ts";
 
 const MANIFEST_BYTES_MAX = 1024 * 1024;

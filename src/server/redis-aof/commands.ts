@@ -1,6 +1,6 @@
 /** Parses the commands of an append-only file: arrays of bulk strings, and annotations. */
 import { readSync } from "node:fs";
-import { RedisFileError } from "../records.ts";
+import { RedisFileError } from "../redis-files/records.ts";
 
 const WINDOW_BYTES = 64 * 1024;
 /** Redis's default limit for one argument. Here it is for a whole command. */

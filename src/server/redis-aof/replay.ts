@@ -1,14 +1,14 @@
 /** Runs what Redis propagates. Commands on keys go to kvnode's own; the others are handled here. */
 import { ALL_DATABASES, DATABASES } from "#core/entries/keys/databases.ts";
-import { keyArguments } from "../../redis/commands/table/command.ts";
-import { findCommand } from "../../redis/commands/table/table.ts";
-import { toCount } from "../../redis/commands/toolkit/arguments.ts";
-import { libraryNameOf } from "../../redis/functions/library.ts";
-import { syntaxError } from "../../redis/resp/errors.ts";
-import { type Args, copyOf } from "../../redis/resp/parser.ts";
-import { OK, type Reply, toBytes } from "../../redis/resp/reply.ts";
-import { readDump } from "../rdb/read-dump.ts";
-import type { RecordSteps, RedisRecord } from "../records.ts";
+import { keyArguments } from "../redis/commands/table/command.ts";
+import { findCommand } from "../redis/commands/table/table.ts";
+import { toCount } from "../redis/commands/toolkit/arguments.ts";
+import { libraryNameOf } from "../redis/functions/library.ts";
+import { syntaxError } from "../redis/resp/errors.ts";
+import { type Args, copyOf } from "../redis/resp/parser.ts";
+import { OK, type Reply, toBytes } from "../redis/resp/reply.ts";
+import { readDump } from "../redis-files/rdb/read-dump.ts";
+import type { RecordSteps, RedisRecord } from "../redis-files/records.ts";
 import { asFailure, CommandProblem, type Place } from "./failure.ts";
 import { KeyFilter } from "./key-filter.ts";
 import { Keyspace, type KeyspaceOptions } from "./keyspace.ts";

@@ -1,6 +1,6 @@
 /**
  * The marker ends append-only files that lack some of kvnode's writes. It is an unknown command, so
- * Redis prints its name and exits instead of serving old data. See ../../redis-server/DESIGN.md.
+ * Redis prints its name and exits instead of serving old data. See ../redis-server/DESIGN.md.
  */
 import { fstatSync, readSync } from "node:fs";
 

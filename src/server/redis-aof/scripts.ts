@@ -1,11 +1,11 @@
 /** Up to version 6, Redis can propagate a script instead of its effects. */
-import { toCount } from "../../redis/commands/toolkit/arguments.ts";
-import { Lua } from "../../redis/lua/lua.ts";
-import { BudgetExceeded, type Script, type ScriptHost } from "../../redis/lua/run.ts";
-import { runningMs } from "../../redis/lua/running-time.ts";
-import type { Args } from "../../redis/resp/parser.ts";
-import { isCompileError, scriptOf } from "../../redis/scripts/cache.ts";
-import { ScriptShelf } from "../../redis/scripts/shelf.ts";
+import { toCount } from "../redis/commands/toolkit/arguments.ts";
+import { Lua } from "../redis/lua/lua.ts";
+import { BudgetExceeded, type Script, type ScriptHost } from "../redis/lua/run.ts";
+import { runningMs } from "../redis/lua/running-time.ts";
+import type { Args } from "../redis/resp/parser.ts";
+import { isCompileError, scriptOf } from "../redis/scripts/cache.ts";
+import { ScriptShelf } from "../redis/scripts/shelf.ts";
 
 const MIB = 1024 * 1024;
 /** Much more than a client's script gets, because this one has already succeeded. */

@@ -4,9 +4,9 @@
  */
 import { randomUUID } from "node:crypto";
 import { KEY_BYTES_MAX } from "#base/binary-keys.ts";
-import { keyArguments, keyFlagsOf } from "../../redis/commands/table/command.ts";
-import type { Args } from "../../redis/resp/parser.ts";
-import { KEY_TOO_LARGE, type Refusal, type UnsupportedRecord } from "../records.ts";
+import { keyArguments, keyFlagsOf } from "../redis/commands/table/command.ts";
+import type { Args } from "../redis/resp/parser.ts";
+import { KEY_TOO_LARGE, type Refusal, type UnsupportedRecord } from "../redis-files/records.ts";
 import type { Call, ValueRecord } from "./scratch.ts";
 
 /** It is random, so no file contains it. */

@@ -1,10 +1,10 @@
 /** Append-only files from lines, and records in a form that tests can compare. */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { findAppendOnly } from "#server/redis-files/aof/find.ts";
-import { type AppendOnlyOptions, readAppendOnly } from "#server/redis-files/aof/read.ts";
+import { findAppendOnly } from "#server/redis-aof/find.ts";
+import { type AppendOnlyOptions, readAppendOnly } from "#server/redis-aof/read.ts";
 import type { RedisRecord } from "#server/redis-files/records.ts";
-import { encode, type Line } from "../../../../redis/wire.ts";
+import { encode, type Line } from "../../../redis/wire.ts";
 
 export function fileOf(...lines: Line[]): string {
   return lines.map(encode).join("");

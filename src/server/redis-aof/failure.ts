@@ -1,10 +1,10 @@
 /** Why a command could not be replayed, in words that never quote its arguments. */
 import { KvError } from "#base/errors.ts";
-import { errorReply } from "../../redis/resp/errors.ts";
-import type { Args } from "../../redis/resp/parser.ts";
-import { ReplyError } from "../../redis/resp/reply.ts";
-import { errorCodeOf } from "../../redis/session/counts.ts";
-import { RedisFileError } from "../records.ts";
+import { errorReply } from "../redis/resp/errors.ts";
+import type { Args } from "../redis/resp/parser.ts";
+import { ReplyError } from "../redis/resp/reply.ts";
+import { errorCodeOf } from "../redis/session/counts.ts";
+import { RedisFileError } from "../redis-files/records.ts";
 
 export const REWRITE_ADVICE = "let Redis rewrite it with BGREWRITEAOF, or use an RDB file";
 

@@ -1,5 +1,5 @@
 /** The manifest of an append-only directory: a line for each file, of names and their values. */
-import { RedisFileError } from "../records.ts";
+import { RedisFileError } from "../redis-files/records.ts";
 
 const TYPES = { b: "base", i: "incremental", h: "history" } as const;
 const LINE_LENGTH_MAX = 1_024;
