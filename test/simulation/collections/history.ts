@@ -14,7 +14,7 @@ import {
 import { readsKey } from "#core/engine/operations/table.ts";
 import type { ForgottenLeaders } from "../invariants/forgotten-leaders.ts";
 import { replayInOrder } from "../invariants/replay-in-order.ts";
-import { ABORTED, applyOperation, FAILED, type Keys, setField } from "./model.ts";
+import { ABORTED, applyOperation, FAILED, type Keys, pairsOf, setField } from "./model.ts";
 
 interface Arrival {
   readonly epoch: number;
@@ -182,7 +182,15 @@ function resultText(operation: Operation, { results }: TransactionAnswer, at: nu
   if (operation.do !== "call") return operation.do === "delete" ? `${results[at]?.existed}` : "";
   const reply = results[at]?.value ?? "";
   const line = reply.replace(/\$\d+\r\n/g, "").replaceAll("\r\n", " ");
-  return reply.startsWith("-") ? FAILED : line.slice(0, -1);
+  return reply.startsWith("-") ? FAILED : sortedByName(line.slice(0, -1), operation.args[0]);
+}
+
+/** The order of a hash or set depends on its form and on expiry times, which the model lacks. */
+function sortedByName(line: string, command: string | undefined): string {
+  if (command !== "HGETALL" && command !== "SMEMBERS") return line;
+  const [count, ...words] = line.split(" ");
+  const members = command === "HGETALL" ? pairsOf(words).map((pair) => pair.join(" ")) : words;
+  return [count, ...members.sort()].join(" ");
 }
 
 function describe({ epoch, operations, end }: Arrival): string {

@@ -262,7 +262,7 @@ function byScore(keys: Keys, key: string): string[][] {
   return pairs.sort(([, one], [, other]) => Number(one) - Number(other));
 }
 
-function pairsOf(args: readonly string[]): string[][] {
+export function pairsOf(args: readonly string[]): string[][] {
   return args.flatMap((_, at) => (at % 2 === 0 ? [args.slice(at, at + 2)] : []));
 }
 

@@ -5,6 +5,7 @@
 
 import { checked, constant, fields, NUMBER, TEXT } from "#base/codec.ts";
 import { type KvError, refusal } from "#base/errors.ts";
+import { INTEGER } from "#base/integers.ts";
 import { wholeNumberOf } from "#base/json-text.ts";
 import { addDecimals, digitsOf, isDecimal } from "#base/long-double.ts";
 import type { CounterOperation, Failure } from "../../contracts/requests/operations.ts";
@@ -13,8 +14,6 @@ import { failed, shown } from "../results.ts";
 import { type View, wrongType } from "../view.ts";
 import { type Handlers, KEY, TTL } from "./handler.ts";
 
-/** An integer as Redis accepts it. */
-const INTEGER = /^(?:0|-?[1-9]\d{0,18})$/;
 const JSON_INTEGER = /^-?\d{1,19}$/;
 /** Two integers of this many characters can be added exactly as doubles. */
 const EXACT_LENGTH_MAX = 15;

@@ -99,6 +99,14 @@ export class Collection {
     return members instanceof PackedMembers ? members.size : members.count();
   }
 
+  get isPacked(): boolean {
+    return this.#members instanceof PackedMembers;
+  }
+
+  protected get packed(): PackedMembers | undefined {
+    return this.#members instanceof PackedMembers ? this.#members : undefined;
+  }
+
   protected get chunks(): ChunkedMembers | undefined {
     return this.#members instanceof ChunkedMembers ? this.#members : undefined;
   }
@@ -151,13 +159,21 @@ export class Collection {
     this.#changed(name, value);
   }
 
+  /** See PackedMembers. The members of a large hash or set have no order to change. */
+  protected move(names: readonly string[]): void {
+    const { packed } = this;
+    if (packed === undefined) return;
+    for (const name of names) packed.move(name);
+    this.#save();
+  }
+
   /** Sets a hash's names and values, which alternate from `start` on. Returns how many are new. */
   setPairs(pairs: readonly string[], start: number): number {
     let at = start;
     if (this.#id === "") {
       // A new hash is built in one pass, as far as its names are distinct and fit.
       this.#create();
-      const packed = this.#members instanceof PackedMembers && this.#members;
+      const { packed } = this;
       for (const names: string[] = []; packed && at < pairs.length; at += 2) {
         const name = pairs[at] as string;
         const value = pairs[at + 1] as string;

@@ -1,6 +1,8 @@
 /**
  * Hashes. A field that has expired stays stored until the leader removes it, and this class hides
  * it meanwhile. As in Redis, `size` and `exists` still count it. So do `length` and `at`.
+ *
+ * Redis orders a small hash by expiry time, so a field moves whenever its TTL is set or removed.
  */
 
 import {
@@ -42,21 +44,28 @@ export class Hash extends Collection {
 
   /** Without an expiry time, the field loses its TTL. */
   override set(name: string, value: string, expiresAtMs?: number): boolean {
-    const hadExpired = this.hasTtls && this.#noteExpired(super.outline(name));
-    return super.set(name, value, expiresAtMs) || hadExpired;
+    const old = this.hasTtls ? super.outline(name) : undefined;
+    const hadExpired = this.#noteExpired(old);
+    const isNew = super.set(name, value, expiresAtMs);
+    if ((expiresAtMs ?? old?.expiresAtMs) !== undefined) this.move([name]);
+    return isNew || hadExpired;
   }
 
-  /** Like `set`, but a field that exists keeps its TTL. */
+  /** Like `set`, but a field that exists keeps its TTL and its place. */
   update(name: string, value: string): void {
-    this.set(name, value, this.hasTtls ? this.outline(name)?.expiresAtMs : undefined);
+    const old = this.hasTtls ? this.outline(name) : undefined;
+    if (old === undefined) this.set(name, value);
+    else super.set(name, value, old.expiresAtMs);
   }
 
   /** Changes the TTL of a field that exists. A time in the past deletes it, and returns false. */
   expire(name: string, expiresAtMs: number | undefined): boolean {
     const stays = expiresAtMs === undefined || expiresAtMs > this.view.clockMs;
     const value = stays ? this.view.work.unheld(() => super.get(name)) : undefined;
-    if (value !== undefined) super.set(name, value, expiresAtMs);
-    else super.delete(name);
+    if (value !== undefined) {
+      super.set(name, value, expiresAtMs);
+      this.move([name]);
+    } else super.delete(name);
     return stays;
   }
 

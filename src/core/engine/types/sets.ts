@@ -1,7 +1,9 @@
 /** Sets: members have a name and an empty value. */
 
+import { compareIntegers, isInteger } from "#base/integers.ts";
 import type { View } from "../view.ts";
 import { Collection } from "./collection.ts";
+import { allOf, asAdded, SORTED_INTEGERS_MAX } from "./member-order.ts";
 
 export class MemberSet extends Collection {
   constructor(view: View, key: string) {
@@ -14,29 +16,61 @@ export class MemberSet extends Collection {
 
   /** Returns true if the member is new. Otherwise it writes nothing. */
   add(name: string): boolean {
-    return !this.has(name) && this.set(name, "");
+    if (this.has(name)) return false;
+    if (this.size > 1 && this.isPacked && !isInteger(name)) this.#storeIntegersSorted();
+    return this.set(name, "");
   }
 
   names(): string[] {
-    return this.slice().map(({ name }) => name);
+    return allOf(this).map(({ name }) => name);
+  }
+
+  /** Reads sort a set of integers. They must stay in that order when the set gains a string. */
+  #storeIntegersSorted(): void {
+    const names: string[] = [];
+    for (let rank = 0; rank < this.size; rank++) {
+      const name = this.packed?.at(rank).name;
+      if (name === undefined || !isInteger(name)) return;
+      names.push(name);
+    }
+    this.move(names.sort(compareIntegers));
   }
 }
 
 export function union(sets: readonly MemberSet[]): string[] {
-  return [...new Set(sets.flatMap((set) => set.names()))];
+  return asAdded([...new Set(sets.flatMap((set) => set.names()))]);
 }
 
-/** Returns up to `limit` common members. The cost follows the smallest set. */
+/**
+ * Returns up to `limit` common members. The cost follows the smallest set, and without a limit, so
+ * does the order.
+ */
 export function intersection(sets: readonly MemberSet[], limit = Infinity): string[] {
   const [smallest, ...others] = sets.toSorted((one, other) => one.size - other.size);
+  if (smallest === undefined) return [];
+  const isCommon = (name: string) => others.every((set) => set.has(name));
+  if (limit === Infinity && smallest.size <= SORTED_INTEGERS_MAX) {
+    return smallest.names().filter(isCommon);
+  }
   const names: string[] = [];
-  for (let rank = 0; smallest && rank < smallest.length && names.length < limit; rank++) {
+  for (let rank = 0; rank < smallest.length && names.length < limit; rank++) {
     const { name } = smallest.at(rank);
-    if (others.every((set) => set.has(name))) names.push(name);
+    if (isCommon(name)) names.push(name);
   }
   return names;
 }
 
-export function difference([first, ...others]: readonly MemberSet[]): string[] {
-  return first?.names().filter((name) => !others.some((set) => set.has(name))) ?? [];
+/**
+ * Redis adds the remaining members to a new set, or if that is more work, removes the others from a
+ * copy. Its choice decides which integers ascend.
+ */
+export function difference(sets: readonly MemberSet[]): string[] {
+  const [first, ...others] = sets;
+  if (first === undefined) return [];
+  const remains = (name: string) => !others.some((set) => set.has(name));
+  const addingWork = Math.floor((first.size * sets.filter((set) => set.exists).length) / 2);
+  const removingWork = sets.reduce((sum, set) => sum + set.size, 0);
+  return addingWork <= removingWork
+    ? asAdded(first.names().filter(remains))
+    : asAdded(first.names()).filter(remains);
 }

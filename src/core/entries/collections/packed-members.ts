@@ -1,7 +1,8 @@
 /**
  * The members of a small collection or of a chunk, in one byte string. Each is its name and its
  * value, both preceded by their length. A length takes one byte below 128, and otherwise two. Those
- * of a hash or set are in order of insertion, and all others in their collection's order.
+ * of a hash or set are in order of insertion unless a command moves them, and all others in their
+ * collection's order.
  * A field with a TTL begins with the byte TIMED and its expiry time.
  *
  * Commands work on the string itself. At this size, walking it is quicker than building an index.
@@ -82,6 +83,19 @@ export class PackedMembers {
     else this.lastName = name;
     this.#rewind();
     return true;
+  }
+
+  /** Moves a member before the first one that expires no earlier, or without a TTL to the end. */
+  move(name: string): void {
+    if (this.get(name) === undefined) return;
+    const member = this.text.slice(this.#start, this.#end);
+    const expiresAtMs = this.#expiresAtMs();
+    this.#splice("");
+    while (this.#next()) {
+      if (expiresAtMs !== undefined && expiresAtMs <= (this.#expiresAtMs() ?? Infinity)) break;
+    }
+    this.#end = this.#start;
+    this.#splice(member);
   }
 
   delete(name: string): boolean {

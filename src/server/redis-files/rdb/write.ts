@@ -16,6 +16,7 @@ import {
 } from "./format.ts";
 import { Output } from "./output.ts";
 import { isEntry, StreamWriter } from "./write-stream.ts";
+import { fitsTimedListpack, timeOf, writeTimedListpack } from "./write-timed-hash.ts";
 
 export interface RdbWriterOptions {
   readonly dialect: Dialect;
@@ -128,6 +129,11 @@ export class RdbWriter {
 
   #addPart(record: MembersRecord, shape: CollectionShape | undefined): void {
     const { type, members, isFirst, isLast } = record;
+    if (isFirst && isLast && this.#options.dialect === "redis" && fitsTimedListpack(members)) {
+      this.#require(VERSIONS.fieldTtls.redis);
+      writeTimedListpack(this.#startKey(record, TYPES.timedListpack), members);
+      return;
+    }
     const count = hasIds(type) ? members.filter(isEntry).length : members.length;
     if (isFirst) {
       const whole = isLast ? { size: count, hasFieldTtls: members.some(hasTtl) } : shape;
@@ -172,8 +178,7 @@ export class RdbWriter {
         .string(value)
         .time(expiresAtMs ?? -1);
     } else if (this.#code === TYPES.timedHash) {
-      const time = expiresAtMs === undefined ? 0 : Math.max(1, Math.round(expiresAtMs));
-      output.length(time).string(name).string(value);
+      output.length(timeOf(member)).string(name).string(value);
     } else {
       invariant(expiresAtMs === undefined, "the shape of a hash tells of its fields' TTLs");
       output.string(name).string(value);

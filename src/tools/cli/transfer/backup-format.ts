@@ -100,6 +100,12 @@ export function typeOfBackupId(id: string): CollectionType {
   return typeOfId(id.slice(-ID_LENGTH));
 }
 
+/** True for a packed hash or set. Only a packed collection has a version in its ID. */
+export function hasLinesInOrder(id: string): boolean {
+  const type = typeOfBackupId(id);
+  return (type === "hash" || type === "set") && id.slice(0, -ID_LENGTH).includes(".");
+}
+
 /**
  * Returns the TTL that was left at `momentMs`, in the API's format. The result has no `ttl` if the
  * key never expires, and is null if the key had expired.

@@ -14,7 +14,13 @@ import { ForbiddenError, ignoreForbidden } from "../nodes/errors.ts";
 import { keyPath, listPages, type NodeClient, requestKeys } from "../nodes/node-client.ts";
 import { requestAtLeader } from "../nodes/reach.ts";
 import { refusal } from "../nodes/replies.ts";
-import { BackupCheck, type BackupCollection, membersAt, ttlAt } from "./backup-format.ts";
+import {
+  BackupCheck,
+  type BackupCollection,
+  hasLinesInOrder,
+  membersAt,
+  ttlAt,
+} from "./backup-format.ts";
 import {
   downloadBackup,
   isLeaderless,
@@ -77,16 +83,16 @@ function* backedUpEntries(backup: SortedBackup, momentMs: number): Generator<Sto
   }
 }
 
-/** Lists, sorted sets and streams are in their own order, and the others sorted by name. */
+/** Large hashes and sets are sorted by name, and all other collections are in their own order. */
 function contentsOf(
   { id, type, ...rest }: BackupCollection,
   backup: SortedBackup,
   momentMs: number,
 ): Contents {
   const sortKey = ({ name, value }: CollectionMember) => (hasScores(type) ? value + name : name);
-  const members = [...membersAt(momentMs, backup.members(id))]
-    .sort((one, other) => (sortKey(one) < sortKey(other) ? -1 : 1))
-    .map((member) => JSON.stringify(memberToJson(type, member)));
+  const live = [...membersAt(momentMs, backup.members(id))];
+  if (!hasLinesInOrder(id)) live.sort((one, other) => (sortKey(one) < sortKey(other) ? -1 : 1));
+  const members = live.map((member) => JSON.stringify(memberToJson(type, member)));
   return { type, members, ...historyIn(rest) };
 }
 

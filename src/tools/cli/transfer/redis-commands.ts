@@ -59,18 +59,26 @@ function* commandsOf(backup: SortedBackup, momentMs: number, onKey: () => void) 
 function* addCommands(key: string, members: Members, type: keyof typeof ADDERS) {
   const [command, argumentsOf] = ADDERS[type];
   let [waiting, bytes]: [string[], number] = [[], 0];
-  const expiries: string[][] = [];
+  const timed: TimedMember[] = [];
   for (const member of members) {
     if (waiting.length >= PART_MAX.members || bytes >= PART_MAX.bytes) {
-      yield* [[command, key, ...waiting], ...expiries.splice(0)];
+      yield* [[command, key, ...waiting], ...expiryCommands(key, timed.splice(0))];
       [waiting, bytes] = [[], 0];
     }
     pushAll(waiting, argumentsOf(member));
     bytes += member.name.length + member.value.length;
-    const ttlMs = member.ttlMs && Math.min(member.ttlMs, FIELD_TTL_MS_MAX);
-    if (ttlMs) expiries.push(["HPEXPIRE", key, `${ttlMs}`, "FIELDS", "1", member.name]);
+    if (member.ttlMs) timed.push(member);
   }
-  if (waiting.length > 0) yield* [[command, key, ...waiting], ...expiries];
+  if (waiting.length > 0) yield* [[command, key, ...waiting], ...expiryCommands(key, timed)];
+}
+
+/** Redis moves a field before those with the same expiry time, so these go in reverse. */
+function* expiryCommands(key: string, fields: readonly TimedMember[]) {
+  const byTtl = Map.groupBy(fields, ({ ttlMs = 0 }) => Math.min(ttlMs, FIELD_TTL_MS_MAX));
+  for (const [ttlMs, group] of byTtl) {
+    const names = group.map(({ name }) => name).reverse();
+    yield ["HPEXPIRE", key, `${ttlMs}`, "FIELDS", `${names.length}`, ...names];
+  }
 }
 
 /** Redis claims only entries that exist, so a placeholder stands in for a deleted one meanwhile. */

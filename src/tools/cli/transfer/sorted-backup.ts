@@ -12,6 +12,7 @@ import { nameOfId, splitId } from "#core/entries/collections/stream-entry.ts";
 import { selectedDatabase } from "../nodes/database.ts";
 import {
   type EndingMember,
+  hasLinesInOrder,
   readBackupEntry,
   readBackupMember,
   typeOfBackupId,
@@ -66,9 +67,8 @@ export class SortedBackup {
 
   /** A stream has its groups first, then its consumers, and each pending entry after its entry. */
   members(id: string): Iterable<EndingMember> {
-    const sql =
-      "SELECT name, value, endsMs, unixMs FROM members WHERE id = ? " +
-      "ORDER BY coalesce(rank, name), name";
+    const order = hasLinesInOrder(id) ? "rowid" : "coalesce(rank, name), name";
+    const sql = `SELECT name, value, endsMs, unixMs FROM members WHERE id = ? ORDER BY ${order}`;
     return this.#db.query<EndingMember, [string]>(sql).iterate(id);
   }
 

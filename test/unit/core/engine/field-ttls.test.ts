@@ -112,7 +112,7 @@ describe.each(["packed", "large"])("in a %s hash", (form) => {
     store.tick();
     expect(store.replica.sequenceOf("h")).toBe(sequence);
     await store.finish(Promise.all(writes));
-    expect(await store.askAll("HLEN h|HGETALL h")).toEqual([":2", "a 5 c 4"]);
+    expect(await store.askAll("HLEN h|HMGET h a c")).toEqual([":2", "5 4"]);
   });
 
   test("a full group sets TTLs and removes fields, but evicts no hash for them", async () => {

@@ -4,6 +4,7 @@ import { hasScores } from "#base/collection-types.ts";
 import { compileGlob } from "#base/glob.ts";
 import type { EventType } from "#core/engine/key-events.ts";
 import type { Collection, MemberPage } from "#core/engine/types/collection.ts";
+import { allOf, SORTED_NAMES_MAX } from "#core/engine/types/member-order.ts";
 import type { View } from "#core/engine/view.ts";
 import { MEMBERS_READ_MAX, tooMany } from "#core/engine/work.ts";
 import { type CollectionMember, SLOTS } from "#core/entries/collections/member-entry.ts";
@@ -15,7 +16,6 @@ import { compactEncodingOf } from "../toolkit/compact-encoding.ts";
 import { changes } from "../toolkit/events.ts";
 import { reads, writes } from "../toolkit/shapes.ts";
 
-const SMALL_SIZE = 128;
 const PAGE_SIZE_MAX = 25_000;
 
 /** Opens the collection that an argument names. Throws if the key has another type. */
@@ -81,7 +81,7 @@ function stampedPageOf(collection: Collection, cursor: number, count: number): M
 /** Redis returns a compact collection in one page, and libraries rely on that. */
 function pageOf(collection: Collection, cursor: number, count: number): MemberPage {
   const isOnePage =
-    (cursor === 0 && collection.size <= Math.min(count, SMALL_SIZE)) ||
+    (cursor === 0 && collection.size <= Math.min(count, SORTED_NAMES_MAX)) ||
     compactEncodingOf(collection) !== undefined;
   return isOnePage ? { members: allOf(collection), cursor: 0 } : collection.scan(cursor, count);
 }
@@ -110,13 +110,6 @@ export function lookedUp<C extends Collection>(collection: C, { server }: Sessio
   return collection;
 }
 
-/** The stored order of a hash or set looks random, so a small one is sorted by name. */
-export function allOf(collection: Collection, values = true): CollectionMember[] {
-  const members = collection.slice(0, collection.length, values);
-  if (hasScores(collection.type) || members.length > SMALL_SIZE) return members;
-  return members.sort((one, other) => (one.name < other.name ? -1 : 1));
-}
-
 /**
  * Picks `count` different members, or for a negative count that many with repetitions, as
  * `SRANDMEMBER` does. `ranks` are those of the members that have not expired, if some may have.
@@ -130,7 +123,10 @@ export function randomMembers(
   const { length } = ranks ?? collection;
   const memberAt = (at: number) => collection.at(ranks?.[at] ?? at, values);
   if (length === 0) return [];
-  if (count >= length) return allOf(collection, values);
+  if (count >= length) {
+    // Redis walks a sorted set from its highest score.
+    return hasScores(collection.type) ? allOf(collection).reverse() : allOf(collection, values);
+  }
   if (Math.abs(count) > MEMBERS_READ_MAX) throw tooMany("reads", Math.abs(count));
   const below = (limit: number) => Math.floor(Math.random() * limit);
   if (count < 0) return Array.from({ length: -count }, () => memberAt(below(length)));

@@ -2,6 +2,7 @@
 import { looksDecimal } from "#base/long-double.ts";
 import { decimalSum, sum } from "#core/engine/operations/counters.ts";
 import { Hash } from "#core/engine/types/hashes.ts";
+import { allOf } from "#core/engine/types/member-order.ts";
 import type { View } from "#core/engine/view.ts";
 import type { CollectionMember } from "#core/entries/collections/member-entry.ts";
 import { syntaxError, wrongArity } from "../../resp/errors.ts";
@@ -22,7 +23,6 @@ import { toInteger, toKey, toValue } from "../toolkit/arguments.ts";
 import { changes } from "../toolkit/events.ts";
 import { inGroup, reads, writes } from "../toolkit/shapes.ts";
 import {
-  allOf,
   bulkOrNil,
   deleting,
   listOf,

@@ -1,5 +1,6 @@
 /** Commands on sets. */
 import type { EventType } from "#core/engine/key-events.ts";
+import { asAdded } from "#core/engine/types/member-order.ts";
 import { difference, intersection, MemberSet, union } from "#core/engine/types/sets.ts";
 import type { View } from "#core/engine/view.ts";
 import { syntaxError } from "../../resp/errors.ts";
@@ -10,7 +11,6 @@ import { toCount, toInteger, toKey, toValue } from "../toolkit/arguments.ts";
 import { changes, notify, OWN_EVENTS, stores } from "../toolkit/events.ts";
 import { ALL_KEYS, inGroup, movableKeys, reads, TWO_KEYS, writes } from "../toolkit/shapes.ts";
 import {
-  allOf,
   bulkOrNil,
   deleting,
   lengthOf,
@@ -57,7 +57,7 @@ export const SETS = inGroup("set", {
     syntax: "key",
     since: "1.0.0",
     level: 5,
-    ...reading(open, 2, (set, _, session) => setOf(allOf(set).map(nameOf), session)),
+    ...reading(open, 2, (set, _, session) => setOf(set.names(), session)),
   },
   srandmember: {
     summary: "Picks members at random.",
@@ -211,8 +211,10 @@ function pop(args: Args, session: Session, view: View): Reply {
   const count = args.length === 3 ? toCount(args[2]) : 1;
   const set = open(args[1], session, view);
   const members = randomMembers(set, count);
-  const names = members.map(nameOf);
-  if (names.length === set.length) set.replace([]);
+  const takesAll = members.length === set.length;
+  // Redis then replies as to SUNION.
+  const names = takesAll ? asAdded(members.map(nameOf)) : members.map(nameOf);
+  if (takesAll) set.replace([]);
   else for (const member of members) set.delete(member.name, member);
   return args.length === 3 ? setOf(names, session) : bulkOrNil(names[0], session);
 }

@@ -4,6 +4,7 @@ import { madeProgress } from "#base/progress.ts";
 import { Collection, range } from "#core/engine/types/collection.ts";
 import { Hash } from "#core/engine/types/hashes.ts";
 import { List } from "#core/engine/types/lists.ts";
+import { allOf, SORTED_INTEGERS_MAX } from "#core/engine/types/member-order.ts";
 import { bytesOfItem } from "#core/engine/types/strings.ts";
 import type { View } from "#core/engine/view.ts";
 import { isCollection, sliceOf } from "#core/entries/formats/value.ts";
@@ -17,7 +18,7 @@ import { stores } from "../toolkit/events.ts";
 import { arrayOf, sortInPlace } from "../toolkit/long-results.ts";
 import { reachOnly } from "../toolkit/reach.ts";
 import { inGroup, reads, writes } from "../toolkit/shapes.ts";
-import { lookedUp } from "./collection-parts.ts";
+import { lookedUp, nameOf } from "./collection-parts.ts";
 
 export const SORTS = inGroup("generic", {
   sort_ro: {
@@ -53,7 +54,7 @@ function sorting(isReadOnly: boolean) {
     const type = view.live(view.outline(key))?.type;
     const source = new Collection(view, key, type === "set" || type === "zset" ? type : "list");
     const destination = storeKey(args);
-    // A set has no order of its own, and what is stored or given to a script must be repeatable.
+    // A large set has no order, and what is stored or given to a script must be repeatable.
     if (!options.sorts && type === "set" && (destination !== undefined || session.scriptKeys)) {
       [options.sorts, options.alpha, options.by] = [true, true, "#"];
     }
@@ -102,17 +103,22 @@ function parseOptions(args: Args, isReadOnly: boolean) {
   return { by, sorts, alpha, order, offset, count, gets };
 }
 
-/** The elements within LIMIT, in order. Unless it sorts, it reads no others. */
+/** The elements within LIMIT, in order. Unless it sorts, it reads no others of a large source. */
 function select(source: Collection, options: Options, weigh: Lookup): string[] {
   const { sorts, alpha, order, offset, count } = options;
   const { length, type, view } = source;
   const start = Math.min(length, Math.max(0, offset));
   const end = count < 0 ? length : Math.min(length, start + count);
   function read(from: number, to: number): string[] {
+    if (type === "set" && length <= SORTED_INTEGERS_MAX) {
+      return allOf(source).slice(from, to).map(nameOf);
+    }
     view.work.expectReads(to - from);
     return range(from, to).map((rank) => source.at(rank)[type === "list" ? "value" : "name"]);
   }
-  if (!sorts) return order > 0 ? read(start, end) : read(length - end, length - start).reverse();
+  // Redis ignores DESC for a set that it does not sort.
+  if (!sorts && (order > 0 || type === "set")) return read(start, end);
+  if (!sorts) return read(length - end, length - start).reverse();
   const weighed = read(0, length).map((element) => {
     const weight = weigh(element);
     if (!alpha) return { element, number: toNumber(weight), text: element };

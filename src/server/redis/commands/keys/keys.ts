@@ -2,6 +2,7 @@
 import { hasIds } from "#base/collection-types.ts";
 import { utf8Length } from "#base/utf8.ts";
 import { Collection } from "#core/engine/types/collection.ts";
+import { allOf } from "#core/engine/types/member-order.ts";
 import { Stream } from "#core/engine/types/streams.ts";
 import { putAgain } from "#core/engine/types/strings.ts";
 import type { Item, View } from "#core/engine/view.ts";
@@ -123,7 +124,7 @@ function copy(args: Args, session: Session, view: View): Reply {
   if (!view.has(from) || (view.has(to) && !copyOptions(args, session).replaces)) return integer(0);
   const item = view.get(from) as Item;
   if (isCollection(item.type)) {
-    const members = new Collection(view, from, item.type).slice();
+    const members = allOf(new Collection(view, from, item.type));
     // The copy starts from the same metadata and TTL, and then gets its own ID.
     view.put(to, item, item.expiresAtMs);
     new (hasIds(item.type) ? Stream : Collection)(view, to, item.type).replace(members);

@@ -1,12 +1,13 @@
 /** OBJECT. Tools show its answers beside a key, so they use the terms of Redis. */
 
+import { isInteger } from "#base/integers.ts";
 import { Collection } from "#core/engine/types/collection.ts";
 import { bytesOfItem } from "#core/engine/types/strings.ts";
 import type { Item, View } from "#core/engine/view.ts";
 import { isCollection, sliceOf } from "#core/entries/formats/value.ts";
 import { bulk, integer, nil, type Reply } from "../../resp/reply.ts";
 import type { Command } from "../../session/client.ts";
-import { isInteger, toKey } from "../toolkit/arguments.ts";
+import { toKey } from "../toolkit/arguments.ts";
 import { compactEncodingOf } from "../toolkit/compact-encoding.ts";
 import { counted, type Evaluate, inGroup, reads, SECOND_KEY } from "../toolkit/shapes.ts";
 

@@ -1,5 +1,6 @@
 /** Converts command arguments to keys, values, numbers and times. */
 
+import { isInteger } from "#base/integers.ts";
 import { madeProgress } from "#base/progress.ts";
 import { keyOfBytes } from "#core/contracts/requests/keys.ts";
 import { EXPIRY_MS_MAX, type ExpiryTime } from "#core/contracts/requests/operations.ts";
@@ -8,8 +9,6 @@ import { FIRST_EPOCH_MS } from "#core/entries/formats/epoch.ts";
 import { DATABASES, storedKey } from "#core/entries/keys/databases.ts";
 import { fail, ReplyError } from "../../resp/reply.ts";
 import type { Session } from "../../session/client.ts";
-
-const INTEGER = /^(?:0|-?[1-9]\d{0,18})$/;
 
 /** Redis refuses a duration that overflows when it adds the time, which needs no real clock. */
 const ROUGHLY_NOW_MS = FIRST_EPOCH_MS;
@@ -49,10 +48,6 @@ export function toCount(arg: string | undefined, error = NOT_POSITIVE, least = 0
   const count = toInteger(arg, error);
   if (count < least) throw new ReplyError(error);
   return count;
-}
-
-export function isInteger(arg: string): boolean {
-  return INTEGER.test(arg) && (arg.length < 19 || BigInt.asIntN(64, BigInt(arg)) === BigInt(arg));
 }
 
 /** Fast path for up to nine digits without a leading zero. Returns 0 for anything else. */

@@ -1,7 +1,7 @@
 /** Which collections Redis would store compactly by default. OBJECT and scans show that. */
 
+import { isInteger } from "#base/integers.ts";
 import type { Collection } from "#core/engine/types/collection.ts";
-import { isInteger } from "./arguments.ts";
 
 const MEMBERS_MAX = 128;
 const FIELDS_OR_INTEGERS_MAX = 512;
