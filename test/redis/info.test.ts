@@ -167,6 +167,18 @@ test.if(hasRedis())("unusual arguments get the same replies as from Redis", () =
   }),
 );
 
+const NO_WORK = `MEMORY PURGE|LATENCY LATEST|LATENCY HISTORY command|LATENCY RESET|LATENCY RESET a b
+LATENCY|LATENCY x|CLIENT UNPAUSE|SCRIPT DEBUG no|SCRIPT DEBUG x|REPLICAOF NO ONE|slaveof no one
+MULTI|SLAVEOF NO ONE|MEMORY PURGE|EXEC|EVAL return(redis.call('MEMORY','PURGE')) 0`.split(/[|\n]/);
+
+test.if(hasRedis())("a single node answers the requests that need no work as Redis does", () =>
+  withRedis(async (redis) => {
+    using wire = dial(await nodes.alone());
+    expect(await wire.oneByOne(NO_WORK)).toEqual(await redis.oneByOne(NO_WORK));
+    expect(await wire.ask("LATENCY DOCTOR")).toContain("Latency monitoring is disabled");
+  }),
+);
+
 test.if(hasRedis())("each command of Redis 7.4 is supported, or refused with advice", () =>
   withRedis(async (redis) => {
     using wire = dial(follower);
@@ -185,7 +197,10 @@ test.if(hasRedis())("each command of Redis 7.4 is supported, or refused with adv
 
 test.each([
   ["SAVE", /^-ERR unknown command 'SAVE', with args beginning with: .*kvnode backup/],
-  ["replicaof no one", /^-ERR unknown command 'replicaof', .*: 'no' 'one' .*kvnode member/],
+  ["replicaof no one", /^-ERR This node belongs to a group; .*kvnode promote/],
+  ["SLAVEOF 127.0.0.1 1", /^-ERR .*kvnode import --follow/],
+  ["SCRIPT DEBUG YES", /^-ERR .*redis.log/],
+  ["LATENCY HISTOGRAM", /^-ERR unknown command 'LATENCY', .*SLOWLOG GET/],
   ["DUMP a", /^-ERR unknown command 'DUMP', .*kvnode import/],
   ["ACL LIST", /^-ERR unknown command 'ACL', .*kvnode token/],
   ["CLIENT PAUSE 1", /^-ERR unknown subcommand 'PAUSE'. Try CLIENT HELP. .*kvnode promote/],

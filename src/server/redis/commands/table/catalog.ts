@@ -23,6 +23,8 @@ import { FUNCTIONS } from "../scripting/functions.ts";
 import { SCRIPTS } from "../scripting/scripts.ts";
 import { CONFIG } from "../server/config.ts";
 import { INFO } from "../server/info.ts";
+import { NO_OPS } from "../server/no-ops.ts";
+import { REPLICATION } from "../server/replication.ts";
 import { SENTINEL } from "../server/sentinel.ts";
 import { SLOWLOG } from "../server/slowlog.ts";
 import { SORTED_RANGES } from "../sorted/sorted-ranges.ts";
@@ -80,4 +82,6 @@ export const CATALOG: Commands = {
   ...KEYS,
   ...SCRIPTS,
   ...FUNCTIONS,
+  ...REPLICATION,
+  ...NO_OPS,
 };

@@ -11,12 +11,10 @@ const ADVICE: Readonly<Record<string, string>> = {
   "function|dump function|restore":
     "Copy libraries with FUNCTION LIST WITHCODE and FUNCTION LOAD, or with `kvnode import`.",
   swapdb: "Replace keys with RENAME or MOVE, or let the clients SELECT the other database.",
-  "replicaof slaveof":
-    "Manage replicas with `kvnode member`, or follow a Redis with `kvnode import --follow`.",
   "sync psync replconf":
     "Add a replica with `kvnode member`, or save the data with `kvnode backup` or `kvnode export`.",
   failover: "Choose another leader with `kvnode promote`.",
-  "client|pause client|unpause": "Change the leader with `kvnode promote`, which needs no pause.",
+  "client|pause": "Change the leader with `kvnode promote`, which needs no pause.",
   "cluster asking": "Connect to any node with a client that is not in cluster mode.",
   shutdown: "Stop a node by sending SIGTERM to its process.",
   "config|rewrite": "Change the configuration that the node is started with, and restart it.",
@@ -24,11 +22,10 @@ const ADVICE: Readonly<Record<string, string>> = {
     "Manage tokens with `kvnode token`, or users in the configuration of `kvnode redis-server`.",
   "acl|log": "Look for failed logins in the node's log.",
   "module|load module|loadex module|unload": "There are no modules; use scripts or functions.",
-  "script|debug": "Trace a script with redis.log, which writes to the node's log.",
-  latency: "Find slow requests with SLOWLOG GET, and latency histograms at /metrics.",
+  "latency|graph latency|histogram":
+    "Find slow requests with SLOWLOG GET, and latency histograms at /metrics.",
   "memory|doctor memory|stats memory|malloc-stats":
     "Inspect memory with INFO memory, MEMORY USAGE or `kvnode status`.",
-  "memory|purge": "Omit it, because a node releases unused memory by itself.",
   debug: "Inspect a node with `kvnode status`, and compare replicas with `kvnode check`.",
   "pfdebug pfselftest": "Read a HyperLogLog with PFCOUNT, or its bytes with GET.",
   lolwut: "Read the version with INFO server.",
