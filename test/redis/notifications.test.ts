@@ -193,12 +193,9 @@ const GENERIC = fc.oneof(
   line(of("SETRANGE|SETEX"), key, of("500 1")),
   of("DEL @a @b @c|FLUSHALL"),
 );
-/**
- * Scripts can't flush. Redis reports a BITOP or PFMERGE that changes nothing, but not a BITFIELD
- * that grows its string and then fails.
- */
+/** Scripts can't flush. Redis does not report a BITFIELD that grows its string and then fails. */
 const [STRINGS, BITS, COUNTS] = [GENERIC, BITMAPS.command, HYPERLOGLOGS.command].map((all) => ({
-  command: all.filter((one) => !/^(FLUSHALL|BITOP|PFMERGE)| FAIL/i.test(one)),
+  command: all.filter((one) => !/^FLUSHALL| FAIL/i.test(one)),
 }));
 const TYPES = {
   STRINGS,
@@ -216,8 +213,6 @@ const TYPES = {
   STREAMS,
   STREAM_GROUPS,
 };
-/** Redis sends this even if nothing has changed. */
-const WITHOUT_CHANGE = /\bltrim\b/;
 
 async function eventsOf(port: number, lines: readonly string[]): Promise<string[]> {
   using wire = new Wire(port);
@@ -226,7 +221,7 @@ async function eventsOf(port: number, lines: readonly string[]): Promise<string[
   await wire.pipelined([...lines, "SET end 1"]);
   const found: string[] = [];
   while (found.at(-1) !== "set end") found.push(await next(events));
-  return found.filter((event) => !WITHOUT_CHANGE.test(event));
+  return found;
 }
 
 describe.skipIf(!hasRedis())("as in Redis", () => {

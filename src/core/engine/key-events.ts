@@ -68,9 +68,12 @@ export class RequestEvents {
     this.#flags = flags;
   }
 
+  wants(type: EventType): boolean {
+    return this.#flags.includes(type.charAt(0));
+  }
+
   add(type: EventType, key: string): void {
-    const isWanted = this.#flags.includes(type.charAt(0));
-    if (isWanted && this.list.length < REQUEST_EVENTS_MAX) this.list.push({ type, key });
+    if (this.wants(type) && this.list.length < REQUEST_EVENTS_MAX) this.list.push({ type, key });
   }
 
   /** Like `add`, for a write that may have created the key. */

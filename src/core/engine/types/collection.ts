@@ -121,6 +121,11 @@ export class Collection {
     this.#save();
   }
 
+  /** Writes the key, whether or not a member has changed. */
+  touch(): void {
+    this.#save();
+  }
+
   get(name: string): string | undefined {
     const value = this.#members.get(name);
     if (this.#members instanceof PackedMembers && this.#exists) {

@@ -8,7 +8,7 @@ import type { Args } from "../../resp/parser.ts";
 import { array, echoed, fail, integer, nil, OK, type Reply, ReplyError } from "../../resp/reply.ts";
 import type { Command, Session } from "../../session/client.ts";
 import { toCount, toInteger, toKey, toValue } from "../toolkit/arguments.ts";
-import { changes, notify, OWN_EVENTS } from "../toolkit/events.ts";
+import { changes, needsWrite, notify, OWN_EVENTS } from "../toolkit/events.ts";
 import { inGroup, reads, TWO_KEYS, writes } from "../toolkit/shapes.ts";
 import { bulkOrNil, listOf, lookedUp, ranksOf, reading } from "./collection-parts.ts";
 import { blockingOnKeys, multiPop, type Popped, toTimeoutMs } from "./pops.ts";
@@ -277,6 +277,7 @@ function trim(args: Args, session: Session, view: View): Reply {
   const [first, last] = [toInteger(args[2]), toInteger(args[3])];
   const list = open(args[1], session, view);
   list.keepSlice(...ranksOf(first, last, list.length));
+  if (list.exists && needsWrite(view, "l ltrim")) list.touch();
   return OK;
 }
 

@@ -20,7 +20,7 @@ import {
   readBits,
 } from "../../values/bitmap.ts";
 import { toInteger, toKey } from "../toolkit/arguments.ts";
-import { edits, stores } from "../toolkit/events.ts";
+import { edits, needsWrite, stores } from "../toolkit/events.ts";
 import { inGroup, readString, reads, writes } from "../toolkit/shapes.ts";
 
 const BAD_OFFSET = "ERR bit offset is not an integer or out of range";
@@ -155,7 +155,7 @@ function bitOperation([, word = "", target, ...names]: Args, session: Session, v
   const key = toKey(target, session);
   if (length === 0) {
     if (view.has(key)) view.delete(key);
-  } else if (!holdsForever(key, result, view)) {
+  } else if (needsWrite(view, "$ set") || !holdsForever(key, result, view)) {
     view.put(key, { value: result.toString("latin1"), type: "string" });
   }
   return integer(length);

@@ -16,7 +16,7 @@ import {
   setDenseRank,
 } from "../../values/hyperloglog.ts";
 import { toKey, toValue } from "../toolkit/arguments.ts";
-import { edits } from "../toolkit/events.ts";
+import { edits, needsWrite } from "../toolkit/events.ts";
 import { ALL_KEYS, inGroup, readString, reads, writes } from "../toolkit/shapes.ts";
 
 export const HYPERLOGLOGS = inGroup("hyperloglog", {
@@ -74,6 +74,7 @@ function count([, ...names]: Args, session: Session, view: View): Reply {
 function merge([, target, ...names]: Args, session: Session, view: View): Reply {
   const registers = decode(readString(target, session, view), view);
   for (const name of names) registers.merge(readString(name, session, view), view.work);
+  registers.isChanged ||= needsWrite(view, "$ pfadd");
   store(toKey(target, session), registers, session, view);
   return OK;
 }

@@ -15,6 +15,14 @@ export function notify(view: View, type: EventType, key: string): void {
   if (!view.has(key)) view.events.add("g del", key);
 }
 
+/**
+ * Redis sends the events of LTRIM, BITOP and PFMERGE even if they change nothing. An event needs a
+ * commit, so these commands then write their key as it is, but only if the event is enabled.
+ */
+export function needsWrite(view: View, type: EventType): boolean {
+  return view.events?.wants(type) ?? false;
+}
+
 export function changes(type: EventType): EventRule {
   return (_, view, key) => notify(view, type, key);
 }
