@@ -151,6 +151,7 @@ export function transcript(lines: readonly string[], replies: readonly string[])
   return lines.map((line, at) => {
     const timeless = (replies[at] ?? "").replace(/(?<=(?:idle|inactive)\r\n:)\d+/g, "");
     const reply = timeless.replace(/^:[4-6]9\d\d(\d{3})?\r/gm, (left) => {
+      if (!/TTL|^EXEC/i.test(line)) return left;
       return `:${Number(Number(left.slice(1)).toPrecision(1))}\r`;
     });
     return `${line} → ${

@@ -3,6 +3,7 @@ import { beforeAll, beforeEach, describe, expect, test } from "bun:test";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";
+import { unorderedIn } from "../support/data/member-order.ts";
 import { dumpServer, fillServer, runCommands } from "../support/data/redis-dataset.ts";
 import { call } from "../support/http/call.ts";
 import { type GroupNode, runKvnode, stopAll } from "../support/processes/kvnode-process.ts";
@@ -48,7 +49,7 @@ async function exportedTo(program: string, flags: string[], at = node) {
   await succeed(["export", join(path, "dump.rdb"), ...flags], at);
   await using server = await startRedisServer({ program, directory: path });
   const header = readFileSync(join(path, "dump.rdb")).toString("latin1", 0, 9);
-  return { header, ...(await dumpServer(server.port)) };
+  return { header, ...(await dumpServer(server.port, unorderedIn(program))) };
 }
 
 const SERVERS = [
@@ -68,10 +69,11 @@ for (const [seed, { name, program, header, runs }] of SERVERS.entries()) {
     await using server = await startRedisServer({ program, directory: path, flags });
     await fillServer(server.port, { ...SIZES, seed, hasFieldTtls: header !== "REDIS0010" });
     await runCommands(server.port, [["SAVE"]]);
-    const expected = await dumpServer(server.port);
+    const dumpOf = (port: number) => dumpServer(port, unorderedIn(program));
+    const expected = await dumpOf(server.port);
     await empty();
     await succeed(["import", join(path, "dump.rdb")]);
-    expect(await dumpServer(portOf(node))).toEqual(expected);
+    expect(await dumpOf(portOf(node))).toEqual(expected);
     const dialect = name === "Valkey" ? ["--dialect", "valkey"] : [];
     expect(await exportedTo(program, dialect)).toEqual({ header, ...expected });
 
@@ -80,7 +82,7 @@ for (const [seed, { name, program, header, runs }] of SERVERS.entries()) {
     await using restarted = await startRedisServer({ program, directory: path, flags });
     await empty();
     expect((await succeed(["import", path])).stderr).toContain("appendonly.aof.manifest");
-    expect(await dumpServer(portOf(node))).toEqual(await dumpServer(restarted.port));
+    expect(await dumpOf(portOf(node))).toEqual(await dumpOf(restarted.port));
   });
 }
 

@@ -20,6 +20,8 @@ import { commandOf, useReleases } from "./releases.ts";
 const VERSION = "0.8";
 const REDIS = { program: REFERENCES["Redis 7.4"].program };
 const SIZES = byTier({ all: { keysPerType: 1, largeSize: 150 }, long: {} });
+/** The old release sorts its replies. */
+const UNORDERED = { all: true };
 const FORMATS: [string, string[]][] = [
   ["an RDB file", []],
   ["append-only files", ["--appendonly", "yes"]],
@@ -37,7 +39,7 @@ async function usedDirectory(flags: string[], signal: NodeJS.Signals) {
   await using old = await start(directory, flags, { command: commandOf(VERSION) });
   const commands = ["MSET saved 1 deleted 1", "SAVE", "DEL deleted", "RPUSH unsaved a b"];
   for (const command of commands) await old.ask(command);
-  const dump = await dumpServer(old.port);
+  const dump = await dumpServer(old.port, UNORDERED);
   await old.stop(signal);
   return { directory, dump };
 }
@@ -48,14 +50,14 @@ describe.if(isAvailable).each(FORMATS)("a directory of redis-server 0.8 with %s"
     async (signal) => {
       const { directory, dump } = await usedDirectory(flags, signal);
       await using node = await start(directory, flags);
-      expect(await dumpServer(node.port)).toEqual(dump);
+      expect(await dumpServer(node.port, UNORDERED)).toEqual(dump);
       // No client writes here, so only the old release's marks tell whether a save is due.
       expect(await node.stop()).toMatchObject({ code: 0 });
       // Files that counted as another program's would have replaced the data, or been preserved.
       expect(foldersIn(directory, "kvnode-data-")).toEqual([]);
       expect(foldersIn(directory, "kvnode-originals-")).toHaveLength(1);
       await using redis = await start(directory, flags, REDIS);
-      expect(await dumpServer(redis.port)).toEqual(dump);
+      expect(await dumpServer(redis.port, UNORDERED)).toEqual(dump);
     },
   );
 
@@ -73,7 +75,7 @@ describe.if(isAvailable).each(FORMATS)("a directory of redis-server 0.8 with %s"
     renameSync(join(directory, "kvnode-data"), join(newDirectory(), "kvnode-data"));
     await using node = await start(directory, flags, old);
     expect(await node.ask("GETDEL newer")).toBe("1");
-    expect(await dumpServer(node.port)).toEqual(dump);
+    expect(await dumpServer(node.port, UNORDERED)).toEqual(dump);
   });
 });
 

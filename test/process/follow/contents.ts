@@ -1,5 +1,6 @@
 /** Everything that a client can read from a database, without the import's own code. */
 import type { Redis } from "ioredis";
+import { comparable } from "../../support/data/member-order.ts";
 
 type Argument = string | number | Buffer;
 type Read = (command: string, ...args: Argument[]) => Promise<string[]>;
@@ -10,10 +11,9 @@ const asText = (reply: unknown): unknown =>
     : Buffer.isBuffer(reply)
       ? reply.toString("latin1")
       : reply;
-const asObject = (items: ArrayLike<string>) =>
-  Object.fromEntries(
-    Array.from({ length: items.length / 2 }, (_, at) => [items[2 * at], items[2 * at + 1]]),
-  );
+const pairsOf = (items: ArrayLike<string>) =>
+  Array.from({ length: items.length / 2 }, (_, at) => [items[2 * at], items[2 * at + 1]]);
+const asObject = (items: ArrayLike<string>) => Object.fromEntries(pairsOf(items));
 
 export async function contentsOf(...servers: Redis[]): Promise<Record<string, unknown>> {
   const all: Record<string, unknown> = {};
@@ -33,9 +33,9 @@ export async function contentsOf(...servers: Redis[]): Promise<Record<string, un
 async function readValue(read: Read, key: Buffer, type: string): Promise<unknown> {
   if (type === "string") return read("GET", key);
   if (type === "list") return read("LRANGE", key, 0, -1);
-  if (type === "set") return (await read("SMEMBERS", key)).sort();
+  if (type === "set") return comparable(await read("SMEMBERS", key));
   if (type === "zset") return read("ZRANGE", key, 0, -1, "WITHSCORES");
-  if (type === "hash") return asObject(await read("HGETALL", key));
+  if (type === "hash") return comparable(pairsOf(await read("HGETALL", key)) as [string, string][]);
   const groups = (await read("XINFO", "GROUPS", key)).map(asObject).map(async (group) => ({
     position: [group.name, group["last-delivered-id"]],
     consumers: (await read("XINFO", "CONSUMERS", key, group.name)).map((it) => asObject(it).name),

@@ -1,6 +1,7 @@
 /** A database with awkward values of every type, and its comparison with a copy. */
 import { expect } from "bun:test";
 import type { Redis } from "ioredis";
+import { comparable } from "../../support/data/member-order.ts";
 import { times } from "../wire.ts";
 
 const BINARY = Buffer.from([0, 255, 10, 34]);
@@ -38,26 +39,26 @@ export async function fill(redis: Redis): Promise<void> {
   await redis.call("XGROUP", "CREATE", "empty", "g", "$", "ENTRIESREAD", 1);
   await redis.expire("empty", 7_000);
   // In a cluster, these may have the same ID in different partitions.
-  for (const key of ["h1", "h2", "h3"]) await redis.hset(key, key, "1");
+  for (const key of ["h1", "h2"]) await redis.hset(key, key, "1", "z", "2", "a", "3");
+  await redis.sadd("small", 10, 9, "z", "a", 1);
 }
 
-/** TTLs are rounded up to hours, and scores are numbers, whose spelling may differ. */
+/** TTLs are rounded up to hours. */
 async function contentsOf(redis: Redis) {
-  const hex = (reply: unknown): unknown =>
-    Array.isArray(reply) ? reply.map(hex) : (reply as Buffer).toString("hex");
+  const textOf = (reply: unknown): unknown =>
+    Array.isArray(reply) ? reply.map(textOf) : (reply as Buffer).toString("latin1");
   const contents: Record<string, unknown> = {};
   for (const key of await redis.keys("*")) {
     const type = await redis.type(key);
     const [name = "", ...args] = (READS[type] ?? "").split(" ");
-    const items = [hex(await redis.callBuffer(name, key, ...args))].flat();
-    const members =
-      type === "hash" ? items.map((_, at) => `${items[at & ~1]} ${items[at | 1]}`) : items;
-    const hours = Math.ceil((await redis.ttl(key)) / 3_600);
-    const isUnordered = type === "hash" || type === "set";
-    contents[key] = { type, hours, members: isUnordered ? members.sort() : members };
+    const items = [textOf(await redis.callBuffer(name, key, ...args))].flat() as string[];
+    const fieldAt = (at: number) => items.slice(2 * at, 2 * at + 2) as [string, string];
+    let members: unknown[] = items;
+    if (type === "hash") members = comparable(times(items.length / 2, fieldAt));
+    if (type === "set") members = comparable(items);
+    contents[key] = { type, hours: Math.ceil((await redis.ttl(key)) / 3_600), members };
   }
-  const scores = await redis.zmscore("zset", BINARY, LONG, "top", "");
-  return { contents, scores: scores.map((text) => Number(text?.replace("inf", "Infinity"))) };
+  return contents;
 }
 
 /** In uppercase, so that ioredis does not turn the reply into an object. */
@@ -65,7 +66,7 @@ const READS: Record<string, string> = {
   string: "GET",
   hash: "HGETALL",
   set: "SMEMBERS",
-  zset: "ZRANGE 0 -1",
+  zset: "ZRANGE 0 -1 WITHSCORES",
   list: "LRANGE 0 -1",
   stream: "XRANGE - +",
 };
@@ -99,7 +100,7 @@ export async function expectCopy(copy: Redis, original: Redis, nowMs?: number): 
   }
   const contents = await contentsOf(copy);
   expect(contents).toEqual(await contentsOf(original));
-  expect(Object.keys(contents.contents)).toHaveLength(10);
+  expect(Object.keys(contents)).toHaveLength(10);
   expect(await copy.xadd("stream", "199-*", "a", "1")).toBe("199-2");
   expect(await copy.xadd("empty", "199-*", "a", "1")).toBe("199-8");
 }

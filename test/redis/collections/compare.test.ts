@@ -1,6 +1,6 @@
 /**
  * Sends the same random commands to a real Redis and to kvnode, and compares every reply.
- * Pipelines and MULTI put many commands into one batch.
+ * Pipelines and MULTI put many commands into one batch. ../allowances.md lists what may differ.
  */
 import { beforeAll, describe, expect, test } from "bun:test";
 import fc from "fast-check";
@@ -15,7 +15,7 @@ import { CONDITIONS } from "./conditions.ts";
 import { GEO } from "./geo.ts";
 import { FIELD_TTLS, HASHES, NEWER_FIELDS } from "./hashes.ts";
 import { LISTS, LONG_LISTS } from "./lists.ts";
-import { key, LONG, line, of, often, type RandomCommands } from "./random-lines.ts";
+import { key, LONG, line, type Names, of, often, type RandomCommands } from "./random-lines.ts";
 import { SETS } from "./sets.ts";
 import { SORTS, SUBSEQUENCES } from "./sort.ts";
 import { SORTED_SETS } from "./sorted-sets.ts";
@@ -63,8 +63,12 @@ const GENERIC = fc.oneof(
   of("DEL @a @b @c|SET @s v|KEYS @a"),
 );
 
+/** After a long name, Redis lists a hash table for these, whose order changes with each start. */
+const FROM_HASH_TABLE =
+  /^(H(KEYS|VALS|GETALL|RANDFIELD)|S(MEMBERS|UNION|INTER|DIFF|POP|RANDMEMBER)|[HSZ]SCAN)$/;
+
 function linesOf(
-  { command, blocking = command, generic = GENERIC, dump }: RandomCommands,
+  { command, blocking = command, generic = GENERIC, dump, after }: RandomCommands,
   seed: number,
   numRuns: number,
 ) {
@@ -77,7 +81,9 @@ function linesOf(
     fc.constant([...["@a", "@b", "@c"].map(dump), "SCAN 0 MATCH @a TYPE list COUNT 99"]),
   );
   const lines = ["SET @s v", ...fc.sample(block, { seed, numRuns }).flat()];
-  return lines.map((one) => one.replaceAll(" @", " {k}"));
+  return lines
+    .flatMap((one) => [one, ...(after?.(one) ?? [])])
+    .map((one) => one.replaceAll(" @", " {k}"));
 }
 
 /** Plays the lines, and pairs each with its reply. EXEC's reply is split among its commands. */
@@ -85,7 +91,7 @@ async function play(
   port: number,
   lines: string[],
   run: (typeof RUNS)[number],
-  type: RandomCommands,
+  { normalized, names }: RandomCommands & { readonly names: Names },
 ) {
   using wire = new Wire(port);
   await wire.ask(`HELLO ${run.protocol}`);
@@ -93,8 +99,9 @@ async function play(
   const replies = await wire[run.way](lines);
   const comparable = (one: string, reply: string) => {
     const name = one.split(" ")[one.startsWith("EVAL") ? 3 : 0] ?? "";
-    const normal = type.normalized?.(reply, name) ?? reply;
-    return `${one} → ${sorted(normal, type.unordered?.[name]).replace(type.ignored ?? "", "")}`;
+    const normal = normalized?.(reply, name, names) ?? reply;
+    const isUnordered = names === "long" && FROM_HASH_TABLE.test(name);
+    return `${one} → ${isUnordered ? sorted(normal, one) : normal}`;
   };
   return lines.flatMap((one, at) => {
     const reply = replies[at] ?? "";
@@ -121,10 +128,14 @@ function itemsOf(reply: string): string[] {
   return items;
 }
 
-/** Sorts the items of an aggregate, and those of any within it, in groups of this many. */
-function sorted(reply: string, width: number | undefined): string {
-  if (width === undefined || !/^[*~%]/.test(reply)) return reply;
-  const items = itemsOf(reply).map((item) => sorted(item, width));
+/** Sorts the members in the reply to this line. Each stays with its value or score. */
+function sorted(reply: string, line: string): string {
+  if (!/^[*~%]/.test(reply)) return reply;
+  const items = itemsOf(reply);
+  const [first = "", page = ""] = items;
+  if (first.startsWith("$") && page.startsWith("*")) return `*2\r\n${first}${sorted(page, line)}`;
+  const hasPairs = /HGETALL|[HZ]SCAN|WITHVALUES/.test(line) && !line.includes("NOVALUES");
+  const width = hasPairs && !first.startsWith("*") ? 2 : 1;
   const groups = items.flatMap((_, at) =>
     at % width === 0 ? items.slice(at, at + width).join("") : [],
   );
@@ -151,7 +162,8 @@ describe.skipIf(!hasRedis())("random commands get the replies of Redis", () => {
       const lines = [["PFADD", "log", ...times(size, (at) => `${size}:${at}`)], "PFCOUNT log"];
       expect(await ours.oneByOne(lines)).toEqual(await theirs.oneByOne(lines));
       const [found, expected] = [await valueAt(ours), await valueAt(theirs)];
-      expect(found.slice(16)).toBe(expected.slice(16));
+      const withoutCachedCount = (bytes: string) => bytes.slice(0, 8) + bytes.slice(16);
+      expect(withoutCachedCount(found)).toBe(withoutCachedCount(expected));
       await Promise.all([ours.ask(["SET", "log", expected]), theirs.ask(["SET", "log", found])]);
       expect(await ours.ask("PFCOUNT log")).toBe(await theirs.ask("PFCOUNT log"));
     }
@@ -170,7 +182,9 @@ describe.skipIf(!hasRedis())("random commands get the replies of Redis", () => {
   ])("%s after %s respects COUNT if Redis does", async (scan, add) => {
     async function scanned(port: number, size: number) {
       using wire = new Wire(port);
-      const lines = times(size, (at) => add.replace("#", `${at}`).replace("LONG", "x".repeat(65)));
+      const lines = times(size, (at) =>
+        add.replace("#", `${size - at}`).replace("LONG", "x".repeat(65)),
+      );
       await wire.pipelined(["FLUSHALL", ...lines]);
       const pages: string[][] = [];
       for (let cursor = "0"; cursor !== "0" || pages.length === 0; ) {
@@ -179,14 +193,15 @@ describe.skipIf(!hasRedis())("random commands get the replies of Redis", () => {
         pages.push(itemsOf(page));
       }
       const encoding = await wire.ask("OBJECT ENCODING k");
-      return { encoding, isPaged: pages.length > 1, items: pages.flat().sort() };
+      const isPaged = pages.length > 1;
+      const hasOrder = !isPaged && (size <= 64 || scan === "ZSCAN k" || /intset/.test(encoding));
+      return { encoding, isPaged, items: hasOrder ? pages.flat() : pages.flat().sort() };
     }
-    for (const size of [25, 128, 129, 512, 513]) {
+    for (const size of [25, 64, 128, 129, 512, 513]) {
       expect(await scanned(portOf(places.follower), size)).toEqual(await scanned(redisPort, size));
     }
   });
 
-  // A long name soon gives each member its own entry. Without any, a collection stays packed.
   test.each([
     ...Object.entries(TYPES).flatMap(([name, { reference }]) =>
       hasReference(reference) ? [[name, "long"]] : [],
@@ -194,7 +209,7 @@ describe.skipIf(!hasRedis())("random commands get the replies of Redis", () => {
     ...["hashes", "fields with a TTL", "sets", "sorted sets"].map((name) => [name, "short"]),
     ...(hasReference("Redis 8") ? [["fields in Redis 8", "short"]] : []),
   ])("on %s with %s names", async (name, names) => {
-    const type = TYPES[name] as RandomCommands;
+    const type = { ...(TYPES[name] as RandomCommands), names: names as Names };
     for (const [index, run] of RUNS.entries()) {
       const blocks = SCALE * run.blocks;
       const lines = linesOf(type, 10 * SEED + index, blocks).map((one) =>

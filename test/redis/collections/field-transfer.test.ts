@@ -53,11 +53,12 @@ async function fill(redis: Redis): Promise<void> {
 }
 
 /** The values and TTLs, in whole hours, of the keys that `fill` writes. */
-async function stateOf(redis: Redis) {
+async function stateOf(redis: Redis, unordered = ["large"]) {
   const hours = (ms: number) => Math.floor(ms / HOUR_MS);
   const state = [];
   for (const key of KEYS) {
-    const fields = (await redis.hkeysBuffer(key)).sort(Buffer.compare);
+    const fields = await redis.hkeysBuffer(key);
+    if (unordered.includes(key)) fields.sort(Buffer.compare);
     const ttls = (await redis.call("HPTTL", key, "FIELDS", fields.length, ...fields)) as number[];
     const values = await redis.hmgetBuffer(key, ...fields);
     state.push({ fields, values, ttls: ttls.map(hours), ttl: hours(await redis.pttl(key)) });
@@ -185,9 +186,11 @@ for (const server of ["Redis 8", "Valkey"] as const) {
       const port = await nodes.reference(server);
       const [source, copy] = [await emptied(port), await emptied(worker)];
       await fill(source);
-      const expected = await stateOf(source);
+      // Valkey keeps every hash with TTLs in a hash table.
+      const unordered = server === "Valkey" ? [...SMALL, "large"] : ["large"];
+      const expected = await stateOf(source, unordered);
       await run(worker, ["import", "--from", `redis://127.0.0.1:${port}`]);
-      expect(await stateOf(copy)).toEqual(expected);
+      expect(await stateOf(copy, unordered)).toEqual(expected);
 
       await source.flushall();
       const script = `"$@" | redis-cli -h 127.0.0.1 -p ${port} --pipe`;
@@ -195,7 +198,7 @@ for (const server of ["Redis 8", "Valkey"] as const) {
       const words = ["export", "--format", "resp", "--node", worker.url];
       const stderr = expect.stringContaining("needs Redis 7.4");
       expect(await runKvnode(words, { command })).toMatchObject({ code: 0, stderr });
-      expect(await stateOf(source)).toEqual(expected);
+      expect(await stateOf(source, unordered)).toEqual(expected);
     });
 
     test("a user who may not read the TTLs is told", async () => {

@@ -21,7 +21,7 @@ export const HASHES: RandomCommands = {
     line(of("HGET|HEXISTS|HSTRLEN"), key, member),
     line(of("HMGET|HDEL"), key, some(member)),
     line(of("HLEN|HKEYS|HVALS|HGETALL"), key),
-    line(of("HRANDFIELD"), key, of("0|99|x|99 y|0 WITHVALUES")),
+    line(of("HRANDFIELD"), key, of("0|99|x|99 y|0 WITHVALUES|99 WITHVALUES")),
     line(
       of("HSCAN"),
       key,
@@ -29,7 +29,6 @@ export const HASHES: RandomCommands = {
     ),
   ),
   dump: (name) => `HGETALL ${name}`,
-  unordered: { HKEYS: 1, HVALS: 1, HGETALL: 2, HRANDFIELD: 1, HSCAN: 1 },
 };
 
 const counted = (item: Words, width = 1) =>
@@ -51,7 +50,8 @@ export const FIELD_TTLS: RandomCommands = {
     often(line(of("HSET"), key, some(line(member, value))), 2),
     line(of("HSETNX|HINCRBY|HINCRBYFLOAT"), key, member, of("1")),
     line(of("HMGET|HDEL"), key, some(member)),
-    line(of("HLEN|HGETALL"), key),
+    line(of("HLEN|HGETALL|HKEYS"), key),
+    of("HRANDFIELD @a 99|HSCAN @a 0 COUNT 99"),
     often(line(of("HEXPIREAT"), key, seconds, fields), 2),
     often(line(of("HEXPIREAT"), key, seconds, of("NX|XX|GT|lt|NX NX|GT LT|x"), fields), 2),
     line(of("HPEXPIREAT"), key, of("4000000000000|4000000000001"), of("GT|LT"), fields),

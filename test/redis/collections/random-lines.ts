@@ -4,7 +4,10 @@ import type { Reference } from "../../support/processes/references.ts";
 
 export type Words = fc.Arbitrary<string>;
 
-/** The commands of one type, and how to make their replies comparable. */
+/** A long name soon gives each member its own entry. Without any, a collection stays packed. */
+export type Names = "long" | "short";
+
+/** The commands of one type, and how to make their replies comparable; see ../allowances.md. */
 export interface RandomCommands {
   /** The server that decides the replies, if Redis 7.4 lacks some of the commands. */
   readonly reference?: Reference;
@@ -16,12 +19,10 @@ export interface RandomCommands {
   readonly generic?: Words;
   /** Reads everything in the key. */
   readonly dump: (key: string) => string;
-  /** By command, how many bulk strings form one item of a reply that has no defined order. */
-  readonly unordered?: Readonly<Record<string, number>>;
-  /** The parts of replies that may differ. */
-  readonly ignored?: RegExp;
+  /** Commands that follow this one at both servers. */
+  readonly after?: (line: string) => string[];
   /** Gives one form to the parts of replies that have several. */
-  readonly normalized?: (reply: string, command: string) => string;
+  readonly normalized?: (reply: string, command: string, names: Names) => string;
 }
 
 export const of = (words: string): Words => fc.constantFrom(...words.split("|"));

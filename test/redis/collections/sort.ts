@@ -15,18 +15,19 @@ const option = fc.oneof(
 );
 const sort = of("SORT|SORT|SORT_RO");
 
-/** A set has no defined order, nor have equal weights with ALPHA, except in a list. */
+/** With ALPHA, equal weights have no defined order in a sorted set or under LIMIT. */
 export const SORTS: RandomCommands = {
   command: fc.oneof(
-    often(line(of("RPUSH @a|RPUSH @list|SADD @b"), some(element, 4))),
+    often(line(of("RPUSH @a|RPUSH @list|SADD @b|SADD @set"), some(element, 4))),
+    line(of("SADD @integers"), of("10|2|1|-4|3")),
     line(of("ZADD @c 1|ZADD @c 2|ZADD @zset 1|ZADD @zset 2"), element),
     line(of("SET"), named("@w"), weight),
     line(of("HSET"), named("@h"), of("f|g"), weight),
     line(sort, fc.oneof(key, of("@a BY|@a GET|@a STORE"))),
     often(line(sort, key, of("ASC|ALPHA"), some(option))),
     often(line(sort, key, of("BY"), pattern, some(option))),
-    line(sort, of("@list ALPHA BY"), pattern, some(order)),
-    line(sort, of("@list|@zset"), of("BY nosort|BY # BY @w*"), some(option)),
+    line(sort, of("@list|@set|@integers"), of("ALPHA BY"), pattern, some(order)),
+    line(sort, of("@list|@zset|@set|@integers"), of("BY nosort|BY # BY @w*"), some(option)),
     line(of("SORT"), key, of("BY nosort STORE @list"), option),
   ),
   dump: (name) => `LRANGE ${name} 0 -1`,

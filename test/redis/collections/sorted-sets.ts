@@ -1,4 +1,5 @@
 import fc from "fast-check";
+import { formatDouble } from "#server/redis/values/double-text.ts";
 import {
   count,
   index,
@@ -79,10 +80,16 @@ export const SORTED_SETS: RandomCommands = {
     line(of("BZMPOP"), of("0|x"), of("2"), key, key, end),
   ),
   dump: (name) => `ZRANGE ${name} 0 -1 WITHSCORES`,
-  unordered: { ZRANDMEMBER: 1, ZSCAN: 1 },
-  // Redis does not always choose the fewest digits, so long scores are compared by value.
-  normalized: (reply, name) =>
-    reply.replace(/^(\$\d+\r\n|,)(-?[\d.]+(?:e[+-]\d+)?)(?=\r)/gm, (all, start, text) =>
-      name === "ZSCAN" || String(Number(text)).length > 10 ? `,${start[0]}${Number(text)}` : all,
-    ),
+  normalized: (reply, command, names) =>
+    reply.replace(/^(\$\d+\r\n|,)(-?[\d.]+(?:e[+-]\d+)?)(?=\r)/gm, (all, start, text) => {
+      // Redis does not always choose the fewest digits, and a scan of a large set has 17.
+      const isShortest = digitsOf(text) === digitsOf(Number(text).toExponential());
+      if (isShortest && !(command === "ZSCAN" && names === "long")) return all;
+      const score = formatDouble(Number(text));
+      return start === "," ? `,${score}` : `$${score.length}\r\n${score}`;
+    }),
 };
+
+function digitsOf(number: string): string {
+  return number.replace(/e.*|\D/g, "").replace(/^0+|0+$/g, "");
+}

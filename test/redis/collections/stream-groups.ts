@@ -66,7 +66,20 @@ export const STREAM_GROUPS: RandomCommands = {
   ),
   blocking: line(reader, of("BLOCK 0 STREAMS"), key, after),
   dump: (name) => `XINFO STREAM ${name} FULL COUNT 0`,
-  // Times, idle times, and figures about Redis's own data structure.
-  ignored:
-    /(?<=:)\d{13}\b|(?<=(idle|inactive|tree-\w+)\r\n:)\d+|(?<=\*4\r\n(?:\$.*\r\n.*\r\n){2}:)\d+/g,
+  normalized(reply, command) {
+    if (command !== "XINFO" && command !== "XPENDING") return reply;
+    return reply
+      .replace(/(?<=radix-tree-\w+\r\n:)\d+/g, "")
+      .replace(/(?<=^:)\d{13}\b/gm, (ms) => `now - ${inHours(Date.now() - Number(ms))}`)
+      .replace(IDLE_TIMES[command], (ms) => inHours(Number(ms)));
+  },
 };
+
+const IDLE_TIMES = {
+  XINFO: /(?<=(?:idle|inactive)\r\n:)\d+/g,
+  XPENDING: /(?<=\*4\r\n(?:\$.*\r\n.*\r\n){2}:)\d+/g,
+};
+
+function inHours(ms: number): string {
+  return `${Math.round(ms / 3_600_000)} h`;
+}

@@ -20,7 +20,7 @@ import { CONDITIONS } from "../collections/conditions.ts";
 import { GEO } from "../collections/geo.ts";
 import { FIELD_TTLS, HASHES, NEWER_FIELDS } from "../collections/hashes.ts";
 import { LISTS, LONG_LISTS } from "../collections/lists.ts";
-import { key, line, of, often } from "../collections/random-lines.ts";
+import { key, LONG, line, of, often } from "../collections/random-lines.ts";
 import { SETS } from "../collections/sets.ts";
 import { SORTS } from "../collections/sort.ts";
 import { SORTED_SETS } from "../collections/sorted-sets.ts";
@@ -162,6 +162,24 @@ async function expectSameAsServer(wire: Wire, directory: string, memoryBytes: nu
   expect([undefined, saved.dialect]).toContain(dialect);
   return Object.keys(keys).length;
 }
+
+test.if(hasReference())("a replay keeps the order of small hashes and sets", async () => {
+  const [directory, { program }] = [newDirectory(), REFERENCES["Redis 7.4"]];
+  await using server = await startRedisServer({ directory, program, flags: FLAGS });
+  using wire = new Wire(server.port);
+  for (const [index, { command, after }] of [HASHES, FIELD_TTLS, SETS].entries()) {
+    const any = fc.oneof(often(command, 20), often(GENERIC, 1));
+    const lines = fc
+      .sample(any, { seed: SEED, numRuns: 600 * ROUNDS })
+      .map((one, at) => one.replaceAll(LONG, "x").replaceAll(" @", ` ${index}:${at % 10}:`));
+    await wire.pipelined(lines.flatMap((one) => [one, ...(after?.(one) ?? [])]));
+  }
+  await wire.pipelined(["DEBUG LOADAOF", "SAVE"]);
+  const options = { temporaryDirectory: directory, memoryBytes: 2 ** 13 };
+  const { keys } = await replayed(join(directory, "appendonlydir"), options, true);
+  expect(keys).toEqual(contentsOf(readRdbFile(join(directory, "dump.rdb")).records, true));
+  expect(Object.keys(keys).length).toBeGreaterThan(30);
+});
 
 describe.each(SERVERS)("the append-only files of $name", ({ program, isPresent }) => {
   test.if(isPresent)("replay, without a rewrite and after one in either format", async () => {

@@ -3,6 +3,7 @@ import { describe, expect, test } from "bun:test";
 import { realpathSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import type { Dialect, RedisRecord } from "#server/redis-files/records.ts";
+import { unorderedIn } from "../../support/data/member-order.ts";
 import { readRdbFile, toRdb } from "../../support/data/rdb-files.ts";
 import { dumpServer, fillServer, runCommands } from "../../support/data/redis-dataset.ts";
 import { startRedisServer } from "../../support/processes/redis-server.ts";
@@ -41,12 +42,13 @@ const SERVERS = [
 ];
 
 /** Returns what the server saves after `fill`. */
-async function saved(program: string, fill: (port: number) => Promise<unknown>, flags = DEBUG) {
+async function saved(program: string, fill: (port: number) => Promise<unknown>) {
   const directory = newDirectory();
-  await using server = await startRedisServer({ directory, program, flags });
+  await using server = await startRedisServer({ directory, program, flags: DEBUG });
   await fill(server.port);
   await runCommands(server.port, [["SAVE"]]);
-  return { ...readRdbFile(join(directory, "dump.rdb")), dump: await dumpServer(server.port) };
+  const dump = await dumpServer(server.port, unorderedIn(program));
+  return { ...readRdbFile(join(directory, "dump.rdb")), dump };
 }
 
 /** The server's own checker, and then the server, examine every element of the file. */
@@ -83,7 +85,7 @@ for (const { name, program, isPresent, dialect, version } of SERVERS) {
       const file = toRdb(source.records.map(sortedByName), { dialect });
       expect(Number(file.toString("latin1", 6, 9))).toBe(version);
       await using target = await startWith(program, file);
-      expect(await dumpServer(target.port)).toEqual(source.dump);
+      expect(await dumpServer(target.port, unorderedIn(program))).toEqual(source.dump);
     });
 
     test("gets back a stream's values of the sizes that servers encode differently", async () => {
@@ -111,12 +113,16 @@ for (const { name, program, isPresent, dialect, version } of SERVERS) {
 test.if(SERVERS.every(({ isPresent }) => isPresent))(
   "without TTLs of fields, every server loads what came from the newest",
   async () => {
-    const fill = (port: number) => fillServer(port, { seed: SEED + 1, largeSize: 200 });
+    const directory = newDirectory();
     const flags = ["--rdbchecksum", "no", "--rdbcompression", "no"];
-    const source = await saved(REDIS_8.program, fill, flags);
+    await using source = await startRedisServer({ directory, program: REDIS_8.program, flags });
+    await fillServer(source.port, { seed: SEED + 1, largeSize: 200 });
+    await runCommands(source.port, [["SAVE"]]);
+    const { records } = readRdbFile(join(directory, "dump.rdb"));
     for (const { program } of SERVERS) {
-      await using target = await startWith(program, toRdb(source.records, { dialect: "valkey" }));
-      expect(await dumpServer(target.port)).toEqual(source.dump);
+      await using target = await startWith(program, toRdb(records, { dialect: "valkey" }));
+      const dumpOf = (port: number) => dumpServer(port, unorderedIn(program));
+      expect(await dumpOf(target.port)).toEqual(await dumpOf(source.port));
     }
   },
 );

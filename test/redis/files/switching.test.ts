@@ -2,6 +2,7 @@
 import { describe, expect, test } from "bun:test";
 import { appendFileSync, copyFileSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { unorderedIn } from "../../support/data/member-order.ts";
 import { toRdb } from "../../support/data/rdb-files.ts";
 import { dumpServer, fillServer } from "../../support/data/redis-dataset.ts";
 import { canMount, mountReadOnly, type SmallDisk } from "../../support/faults/small-disk.ts";
@@ -61,11 +62,12 @@ for (const trip of byTier({ all: SOME_TRIPS, long: ROUND_TRIPS })) {
     await source.stop();
     // Redis itself does not restore every counter of a stream.
     await using before = await start(directory, flags, { program });
-    const dump = await dumpServer(before.port);
+    const unordered = unorderedIn(program);
+    const dump = await dumpServer(before.port, unordered);
     await before.stop();
     const originals = redisFilesIn(directory);
     await using node = await start(directory, flags);
-    expect(await dumpServer(node.port)).toEqual(dump);
+    expect(await dumpServer(node.port, unordered)).toEqual(dump);
     await node.stop("SIGKILL");
     await using again = await start(directory, flags);
     await again.ask("SET changed 1");
@@ -74,7 +76,7 @@ for (const trip of byTier({ all: SOME_TRIPS, long: ROUND_TRIPS })) {
     expect(redisFilesIn(directory)).not.toEqual(originals);
     expect(foldersIn(directory, "kvnode-originals").map(redisFilesIn)).toEqual([originals]);
     await using after = await start(directory, flags, { program });
-    expect(await dumpServer(after.port)).toEqual(dump);
+    expect(await dumpServer(after.port, unordered)).toEqual(dump);
   });
 }
 

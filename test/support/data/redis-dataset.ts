@@ -6,6 +6,7 @@ import { Redis } from "ioredis";
 import { randomBelow } from "#base/random.ts";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 import { HOST } from "../processes/free-port.ts";
+import { comparable, type Unordered } from "./member-order.ts";
 
 type Command = readonly (string | number)[];
 /** A port on this machine. */
@@ -58,11 +59,14 @@ export function datasetCommands(options: DatasetOptions = {}): Command[] {
       commands.push(["ZADD", key, ...words.flatMap((name) => [score(), name])]);
     },
     hash: (key, words) => {
-      commands.push(["HSET", key, ...words.flatMap((name) => [name, pick(words)])]);
+      // A value that is overwritten could make a small hash large for a moment, and end its order.
+      const fields = new Map(words.map((name) => [name, pick(words)]));
+      commands.push(["HSET", key, ...[...fields].flat()]);
       if (!options.hasFieldTtls || (words.length < 100 && below(2) === 0)) return;
+      const expiries = times(2, expiry);
       // In a large hash, only the last part has TTLs.
       for (const name of words.slice(-1 - below(5))) {
-        commands.push(["HPEXPIREAT", key, expiry(), "FIELDS", 1, name]);
+        commands.push(["HPEXPIREAT", key, pick(expiries), "FIELDS", 1, name]);
       }
     },
     stream: (key, words) => {
@@ -169,7 +173,7 @@ export interface Dump {
  * For Redis from 7.0, Valkey and kvnode. It leaves out when a consumer was last seen, which an
  * append-only file does not keep.
  */
-export async function dumpServer(server: ServerAddress): Promise<Dump> {
+export async function dumpServer(server: ServerAddress, unordered: Unordered = {}): Promise<Dump> {
   using connection = connect(server);
   const keys: Dump["keys"] = {};
   const hasFieldTtls = await connection.one(["HPEXPIRETIME", "?", "FIELDS", 1, "?"]).then(
@@ -181,7 +185,7 @@ export async function dumpServer(server: ServerAddress): Promise<Dump> {
     const dumpKey = async (key: string) => {
       const type = await connection.one<string>(["TYPE", key]);
       const expiresAtMs = await connection.one<number>(["PEXPIRETIME", key]);
-      const value = await dumpValue(connection, { key, type, hasFieldTtls });
+      const value = await dumpValue(connection, { key, type, hasFieldTtls }, unordered);
       return [`${db}:${key}`, { type, expiresAtMs, value }] as const;
     };
     const names = (await connection.one<string[]>(["KEYS", "*"])).sort();
@@ -194,20 +198,22 @@ export async function dumpServer(server: ServerAddress): Promise<Dump> {
 async function dumpValue(
   { one }: ReturnType<typeof connect>,
   { key, type, hasFieldTtls }: { key: string; type: string; hasFieldTtls: boolean },
+  unordered: Unordered,
 ): Promise<unknown> {
   if (type === "string") return await one(["GET", key]);
   if (type === "list") return await one(["LRANGE", key, 0, -1]);
-  if (type === "set") return (await one<string[]>(["SMEMBERS", key])).sort();
+  if (type === "set") return comparable(await one<string[]>(["SMEMBERS", key]), unordered);
   if (type === "zset") {
     const scored = pairsOf(await one<string[]>(["ZRANGE", key, 0, -1, "WITHSCORES"]));
     return scored.map(([name, score]) => [name, Number(score.replace("inf", "Infinity"))]);
   }
   if (type === "hash") {
     const fields = pairsOf(await one<string[]>(["HGETALL", key]));
-    const names = fields.sort(([a], [b]) => (a < b ? -1 : 1)).map(([name]) => name);
+    const names = fields.map(([name]) => name);
     const ask = ["HPEXPIRETIME", key, "FIELDS", names.length, ...names];
     const expiries = hasFieldTtls ? await one<number[]>(ask) : [];
-    return fields.map((field, at) => [...field, expiries[at] ?? -1]);
+    const timed = fields.map((field, at) => [...field, expiries[at] ?? -1] as const);
+    return comparable(timed, unordered);
   }
   const stream = fieldsOf(await one(["XINFO", "STREAM", key, "FULL", "COUNT", 0]));
   return {

@@ -1,6 +1,7 @@
 /** Append-only files from lines, and records in a form that tests can compare. */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { isInteger } from "#base/integers.ts";
 import { findAppendOnly } from "#server/redis-aof/find.ts";
 import { type AppendOnlyOptions, readAppendOnly } from "#server/redis-aof/read.ts";
 import type { RedisRecord } from "#server/redis-files/records.ts";
@@ -20,14 +21,20 @@ export function withFiles(directory: string, files: Record<string, string>): str
 
 export type Options = Pick<AppendOnlyOptions, "temporaryDirectory"> & Partial<AppendOnlyOptions>;
 
-export async function replayed(path: string, options: Options) {
+export async function replayed(path: string, options: Options, keepsOrder = false) {
   using state = await readAppendOnly(findAppendOnly(path), { loadsTruncated: false, ...options });
   const { origin, droppedBytes } = state;
-  return { dialect: origin?.dialect, droppedBytes, keys: contentsOf(state.records()) };
+  return { dialect: origin?.dialect, droppedBytes, keys: contentsOf(state.records(), keepsOrder) };
 }
 
-/** By `db:key`. It leaves out when a consumer was last seen, which a replay does not keep. */
-export function contentsOf(records: Iterable<RedisRecord>): Record<string, string[]> {
+/**
+ * By `db:key`. It leaves out when a consumer was last seen, which a replay does not keep. Even with
+ * `keepsOrder`, it sorts a set of integers, as every read does.
+ */
+export function contentsOf(
+  records: Iterable<RedisRecord>,
+  keepsOrder = false,
+): Record<string, string[]> {
   const keys: Record<string, string[]> = {};
   for (const record of records) {
     const name = record.kind === "library" ? record.source : `${record.db}:${record.key}`;
@@ -45,7 +52,8 @@ export function contentsOf(records: Iterable<RedisRecord>): Record<string, strin
         lines.push(isConsumer ? member.name : `${member.name}=${member.value}${endOf(member)}`);
       }
       if (!isLast) continue;
-      if (type !== "list") lines.sort();
+      const hasOnlyIntegers = type === "set" && members.every(({ name }) => isInteger(name));
+      if (keepsOrder ? hasOnlyIntegers : type !== "list") lines.sort();
       lines.push(type + endOf(record) + (history ? ` ${Object.entries(history).sort()}` : ""));
     }
   }
