@@ -43,6 +43,11 @@ export interface User {
   readonly prefix: string;
   /** The SHA-256 of each password. Undefined if any password will do. */
   readonly hashes: readonly string[] | undefined;
+  /** Token describes these two. A user who may do everything has neither. */
+  readonly acl?: Readonly<{ commands: string; hasKeys: boolean; channels: readonly string[] }>;
+  readonly allowed?: ReadonlySet<string>;
+  /** The role that release 0.8 gave it instead of `acl`, if that release accepted its rules. */
+  readonly formerRole?: User["role"] | undefined;
 }
 
 export interface SecuritySettings {

@@ -20,7 +20,10 @@ import { showHttps } from "./server/https-addresses.ts";
 import { createNoRoute, type Elsewhere } from "./server/not-found.ts";
 
 export interface ComposeOptions
-  extends Pick<AppOptions<unknown, unknown>, "logger" | "access" | "connections" | "overTls"> {
+  extends Pick<
+    AppOptions<unknown, unknown>,
+    "logger" | "access" | "level" | "connections" | "overTls"
+  > {
   readonly routes: readonly Route[];
   /** Intercepts the requests that bypass the router. */
   readonly around?: (routed: Fetch) => Fetch;
@@ -58,7 +61,7 @@ export function composeApp(options: ComposeOptions): App {
   let fetch = refuseCrossSiteWrites(overTls ? showHttps(calls) : calls);
   if (access !== undefined) {
     invariant(connections !== undefined, "the guard needs the connections to identify clients");
-    fetch = guard({ access, connections, logger, noRoute }, fetch);
+    fetch = guard({ access, connections, logger, level: options.level, noRoute }, fetch);
   }
   return { fetch: countRequests(requests, fetch, options.observer), routes };
 }

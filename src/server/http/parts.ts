@@ -15,6 +15,7 @@ import { databaseService, databaseWrites } from "../contracts/database-service.t
 import type { Access } from "../security/access.ts";
 import { scopeService, scopeWrites } from "../security/scope.ts";
 import type { Token } from "../security/tokens.ts";
+import type { GroupLevel } from "../security/users.ts";
 import { tokenOf } from "./access/caller.ts";
 import type { OpenWatches, SlowRequests } from "./activity.ts";
 import type { Connections } from "./connections.ts";
@@ -46,6 +47,8 @@ export interface AppOptions<Service, Measures> {
   readonly redis?: StatusAnswer["redis"];
   /** Undefined if access control is off. */
   readonly access?: Access | undefined;
+  /** Decides whether users have their former roles. */
+  readonly level?: GroupLevel;
   readonly overTls?: boolean;
 }
 

@@ -35,6 +35,11 @@ export function checkScope(token: Token, key: string): string {
   throw beyondPrefix(token);
 }
 
+/** Whether its prefix also keeps the token from what all clients share, such as the scripts. */
+export function isConfined({ prefix, acl }: Grant): boolean {
+  return prefix !== "" && acl === undefined;
+}
+
 export function beyondPrefix({ name, prefix }: Grant): KvError {
   return refusal(
     "forbidden",

@@ -1,8 +1,10 @@
 /** The tokens that a node accepts, from the last valid version of TOKENS_FILE. */
+
 import type { Cancel } from "#base/clock.ts";
 import type { Logger } from "#base/logging/log.ts";
 import { Owner } from "#base/scheduling/owner.ts";
 import { systemClock } from "#base/scheduling/system-clock.ts";
+import type { Grant } from "#core/contracts/requests/operations.ts";
 import { type FileText, pollFiles } from "./poll-files.ts";
 import {
   formatTokenLine,
@@ -16,9 +18,16 @@ import {
 const REMIND_MS = 600_000;
 
 /** The object's identity is stable as long as its line in the file is unchanged. */
-export interface Token extends TokenLine {
+export interface Token extends TokenLine, Grant {
   /** Aborts when the line is changed or removed. */
   readonly revoked: AbortSignal;
+  /**
+   * The commands that `acl` allows with any arguments, for code that has no command table. It has
+   * `@all` for all commands, and `@read` or `@write` for those on keys that are not dangerous.
+   */
+  readonly allowed?: ReadonlySet<string>;
+  /** What a user with an `acl` has instead while its group may have nodes of release 0.8. */
+  readonly former?: Token | undefined;
 }
 
 interface Admitted {

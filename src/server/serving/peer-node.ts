@@ -164,8 +164,7 @@ async function startNode<S extends PeerSettings>(
   const shared = { ...settings, logger, stalls, slowLog, version, redis: redisSetup(settings) };
   const about = { settings, logger, stalls, ...factsOf(options) };
   const { server, interpreter } = createCommands({ ...about, node, service: anyKey, peers });
-  const { budgets, counts } = server;
-  const paced = new PacedCalls(clock, settings.replicationTimeoutMs, budgets.calls);
+  const paced = new PacedCalls(clock, settings.replicationTimeoutMs, server.budgets.calls);
   const callee = new Callee({ ...shared, service: here, node, clock, paced });
   connections.redisClients = () => server.clients.size;
   connections.callLinks = () => callee.links + peers.links;
@@ -174,13 +173,14 @@ async function startNode<S extends PeerSettings>(
     service: served.service,
     libraries: libraryService(server.libraries),
     clock,
-    budgets,
-    metrics: metrics.sharing(counts),
+    budgets: server.budgets,
+    metrics: metrics.sharing(server.counts),
     connections,
     recentEvents: logger.recent,
     madeGarbage: (bytes) => garbage.made(bytes),
     redisClients: (limit) => redis?.clients(limit),
     access: security.access,
+    level: peers,
     overTls: security.certificates.server !== undefined,
     forwardTimeoutMs: settings.replicationTimeoutMs,
   });

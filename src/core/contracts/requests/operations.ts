@@ -157,11 +157,25 @@ export interface Load {
   readonly ttlMs: TimeToLive | undefined;
 }
 
+/** The rules of a Redis user, besides the prefix of its keys. */
+export interface Acl {
+  /** Rules such as `+@read -keys`, in lowercase and separated by spaces. */
+  readonly commands: string;
+  readonly hasKeys: boolean;
+  /** Glob patterns, as byte strings. */
+  readonly channels: readonly string[];
+}
+
+/** The feature level from which a forwarded script can have an Acl. */
+export const ACL_LEVEL = 7;
+
 /** What the caller's token allows. */
 export interface Grant {
   readonly name: string;
   readonly role: "read" | "write" | "admin";
   readonly prefix: string;
+  /** If it is set, it takes the place of the role, and the prefix limits only keys. */
+  readonly acl?: Acl | undefined;
 }
 
 export interface CalledScript {

@@ -5,6 +5,8 @@
 
 import {
   BYTE_STRING,
+  type ByteReader,
+  type ByteWriter,
   type Codec,
   FLAG,
   FrameError,
@@ -15,7 +17,7 @@ import {
   optional,
   TEXT,
 } from "#base/codec.ts";
-import type { CalledScript, Grant, RedisCall } from "../../contracts/requests/operations.ts";
+import type { Acl, CalledScript, Grant, RedisCall } from "../../contracts/requests/operations.ts";
 import { DATABASES } from "../../entries/keys/databases.ts";
 import { absent } from "../results.ts";
 import { type Handlers, KEY } from "./handler.ts";
@@ -25,9 +27,29 @@ const ARGS = listCodec(BYTE_STRING, 4);
 const PROTOCOL = oneOf([2, 3]);
 const SOURCE = optional(BYTE_STRING);
 
-const GRANT = optional(
-  fields<Grant>({ name: NAME, role: oneOf(["read", "write", "admin"]), prefix: TEXT }),
-);
+const TOKEN = fields<Omit<Grant, "acl">>({
+  name: NAME,
+  role: oneOf(["read", "write", "admin"]),
+  prefix: TEXT,
+});
+const ACL = fields<Acl>({ commands: TEXT, hasKeys: FLAG, channels: ARGS });
+/** The last one needs ACL_LEVEL. */
+const CALLER = oneOf(["anyone", "token", "user"]);
+
+/** Only a script needs the Acl, because the client's node has checked any other command. */
+function writeGrant(to: ByteWriter, { grant, script }: RedisCall): void {
+  const acl = script && grant?.acl;
+  CALLER.write(to, acl ? "user" : grant ? "token" : "anyone");
+  if (grant) TOKEN.write(to, grant);
+  if (acl) ACL.write(to, acl);
+}
+
+function readGrant(from: ByteReader): Grant | undefined {
+  const caller = CALLER.read(from);
+  if (caller === "anyone") return undefined;
+  const token = TOKEN.read(from);
+  return caller === "user" ? { ...token, acl: ACL.read(from) } : token;
+}
 
 const DATABASE: Codec<number> = {
   write: (to, database) => to.byte(database),
@@ -73,7 +95,7 @@ export const CALL_HANDLERS: Handlers<RedisCall> = {
         PROTOCOL.write(to, call.protocol);
         DATABASE.write(to, call.database);
         SCRIPT.write(to, call.script);
-        GRANT.write(to, call.grant);
+        writeGrant(to, call);
         FLAG.write(to, call.pins === true);
       },
       read(from) {
@@ -87,7 +109,7 @@ export const CALL_HANDLERS: Handlers<RedisCall> = {
           protocol: PROTOCOL.read(from),
           database: DATABASE.read(from),
           script: SCRIPT.read(from),
-          grant: GRANT.read(from),
+          grant: readGrant(from),
           pins: FLAG.read(from) || undefined,
         };
       },

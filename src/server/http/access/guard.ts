@@ -9,6 +9,7 @@ import { HANDSHAKE_HEADER, PROOF_HEADER } from "../../security/peer-proof.ts";
 import { notProved } from "../../security/peer-sessions.ts";
 import { beyondPrefix, checkRole } from "../../security/scope.ts";
 import type { Token } from "../../security/tokens.ts";
+import { type GroupLevel, tokenAtLevel } from "../../security/users.ts";
 import type { Connections } from "../connections.ts";
 import { type Fetch, pathOf } from "../request/path.ts";
 import { errorAnswer, NO_STORE } from "../response/answers.ts";
@@ -16,6 +17,7 @@ import { auditFields } from "./audit.ts";
 import { setCaller } from "./caller.ts";
 import { refuseCrossSiteRead } from "./cross-site.ts";
 import { type Rule, ruleOf } from "./rules.ts";
+import { checkUser } from "./user-rules.ts";
 
 /** Any valid token may learn that a route does not exist. */
 const UNKNOWN_ROUTE: Rule = { needs: "read", withPrefix: true };
@@ -30,12 +32,13 @@ interface GuardOptions {
   readonly access: Access;
   readonly connections: Connections;
   readonly logger: Logger;
+  readonly level: GroupLevel | undefined;
   noRoute(path: string, method: string): Response;
 }
 
 /** Wraps `handle`. The guard must run before any other code that acts on a request. */
 export function guard(options: GuardOptions, handle: Fetch): Fetch {
-  const { access, connections, logger, noRoute } = options;
+  const { access, connections, logger, level, noRoute } = options;
   const { tokens, peers, authFailures } = access;
   const findToken = tokens && createTokenFinder(tokens);
   const trustsMarks = tokens === undefined && !peers.required;
@@ -52,6 +55,7 @@ export function guard(options: GuardOptions, handle: Fetch): Fetch {
     }
     if (!trustsMarks && headers.has(FORWARDED_HEADER)) headers.delete(FORWARDED_HEADER);
     token ??= tokens?.anonymous;
+    if (token && level) token = tokenAtLevel(token, level);
     setCaller(request, token);
     const isForNodes = rule.needs === "node" || (rule.needs === "admin or node" && !tokens);
     if (isForNodes && peers.required) throw notProved();
@@ -61,6 +65,7 @@ export function guard(options: GuardOptions, handle: Fetch): Fetch {
     }
     // Browsers add Basic credentials automatically, even to cross-site requests, but never Bearer.
     if (!header?.startsWith("Bearer")) refuseCrossSiteRead(request);
+    if (token.acl && rule !== UNKNOWN_ROUTE) checkUser(token, request);
     checkRule(token, rule);
   }
 

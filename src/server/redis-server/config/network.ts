@@ -11,6 +11,7 @@ import type { GroupNodeSettings, RedisPlace, User } from "../../config/settings.
 import type { Parsed } from "../../config/table.ts";
 import { parseAt, type RedisConfig, type Values } from "./read.ts";
 import { tlsFilesOf } from "./tls.ts";
+import { protectsNoKeys } from "./users.ts";
 import { type BindAddress, parseBind } from "./values.ts";
 import type { Variables } from "./variables.ts";
 
@@ -72,7 +73,8 @@ interface Exposure {
 }
 
 export function accessOf(node: GroupNodeSettings, exposure: Exposure) {
-  const { users, protects, isMember, tlsPolicy, ports } = exposure;
+  const { protects, isMember, tlsPolicy, ports } = exposure;
+  const users = exposure.users && protectsNoKeys(exposure.users) ? undefined : exposure.users;
   const { tokensFile, tls } = node.security;
   if (users !== undefined && tokensFile !== undefined) {
     throw new SettingError(

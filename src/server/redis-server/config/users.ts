@@ -1,21 +1,15 @@
 /**
- * Turns `requirepass`, `user` and `aclfile` into users with a token's role and prefix. A user never
- * reaches more keys or channels than in Redis, so rules that are finer than a token are refused.
+ * Turns `requirepass`, `user` and `aclfile` into users. A user gets the commands that it has in
+ * Redis, and never more keys or channels, so patterns that are finer than a prefix are refused.
  */
 
 import { hash } from "node:crypto";
 import { resolve } from "node:path";
 import { NotAllowed } from "../../config/setting.ts";
 import type { User } from "../../config/settings.ts";
+import { checkCommandRule, formerRoleOf, summaryOf } from "./command-rules.ts";
 import { parseAt, type RedisConfig, readLines } from "./read.ts";
 import { splitAclWords, toText } from "./syntax.ts";
-
-/** What a role allows anyway, so that these rules may accompany it. */
-const WITH_READ = /^\+(@(read|connection|transaction)|ping|echo|info|select|hello|auth|time)$/;
-const WITH_WRITE = /^\+@(write|pubsub|scripting|blocking|keyspace)$/;
-const ROLES =
-  "its commands must be +@all, +@all -@admin, +@read +@write or +@read; to forbid single " +
-  'commands to everyone, use rename-command NAME ""';
 
 interface Rules {
   isOn: boolean;
@@ -53,8 +47,7 @@ export function usersOf(
     notes.push("requirepass has no effect, because a line defines the default user: remove it.");
   }
   const able = [...users.values()].filter((user) => user !== undefined);
-  const isOpen = ({ role, prefix, hashes }: User) => role === "admin" && !prefix && !hashes;
-  return users.size === 1 && able.some(isOpen) ? undefined : able;
+  return users.size === 1 && protectsNoKeys(able) && !able[0]?.acl ? undefined : able;
 }
 
 function hashOf(password: string): string {
@@ -91,35 +84,41 @@ function applyRules(words: readonly string[], channels: readonly string[]): Rule
     else if (sign === "+" || sign === "-") rules.commands.push(rule);
     else if (!/^((skip-)?sanitize-payload|clearselectors|alldbs)$/.test(rule)) {
       throw new NotAllowed(
-        "a rule is unknown or too fine; use only on, off, passwords, ~PREFIX*, &* and categories",
+        "a rule is unknown or too fine; use only on, off, passwords, ~PREFIX*, &*, commands and " +
+          "categories, without selectors",
       );
     }
   }
   return rules;
 }
 
-function toUser(name: string, { isOn, hashes, keys, channels, commands }: Rules): User | undefined {
-  if (!isOn || hashes?.length === 0 || commands.length === 0) return undefined;
-  const role = roleOf(commands);
-  const [pattern = "", ...others] = keys.includes("*") ? ["*"] : new Set(keys);
+function toUser(name: string, rules: Rules): User | undefined {
+  const { isOn, hashes, commands } = rules;
+  if (!isOn || hashes?.length === 0) return undefined;
+  // A user without commands can only log in, so its patterns do not matter.
+  const { keys, channels } = commands.length > 0 ? rules : applyRules([], []);
+  const [pattern = "*", ...others] = keys.includes("*") ? ["*"] : new Set(keys);
   if (others.length > 0 || !/^[^*?[\\]*\*$/.test(pattern)) {
     throw new NotAllowed("its keys must be ~* or a single prefix, such as ~app:*");
   }
-  // In Redis, an administrator can give itself the channels.
-  if (role !== "admin" && !channels.includes("*") && !channels.includes(pattern)) {
-    throw new NotAllowed("its channels can't be fewer than its keys, so add &* to it");
+  const role = formerRoleOf(commands);
+  const fitsRole = role === "admin" || channels.includes("*") || channels.includes(pattern);
+  if (!fitsRole && channels.length > 0) {
+    throw new NotAllowed(
+      "its channels must be none, all or the prefix of its keys, so add &* to it",
+    );
   }
-  return { name, role, prefix: toText(pattern.slice(0, -1)), hashes };
+  const user = { name, prefix: toText(pattern.slice(0, -1)), hashes };
+  if (role === "admin" && keys.includes("*") && channels.includes("*")) return { ...user, role };
+  const effective = role === "admin" ? ["+@all"] : commands;
+  for (const rule of effective) checkCommandRule(rule);
+  const acl = { commands: effective.join(" "), hasKeys: keys.length > 0, channels };
+  const formerRole = fitsRole && acl.hasKeys ? role : undefined;
+  return { ...user, ...summaryOf(acl.commands), acl, formerRole };
 }
 
-function roleOf(commands: readonly string[]): User["role"] {
-  const removed = commands.filter((rule) => rule.startsWith("-"));
-  if (removed.some((rule) => rule !== "-@admin")) throw new NotAllowed(ROLES);
-  if (commands[0] === "+@all" && removed.length === 0) return "admin";
-  const added = commands.filter((rule) => rule.startsWith("+") && rule !== "+@all");
-  const reads = commands[0] === "+@all" || added.includes("+@read");
-  const writes = commands[0] === "+@all" || added.includes("+@write");
-  const fits = (rule: string) => WITH_READ.test(rule) || (writes && WITH_WRITE.test(rule));
-  if (!reads || !added.every(fits)) throw new NotAllowed(ROLES);
-  return writes ? "write" : "read";
+/** Whether every client gets all commands and keys. It may still lack channels. */
+export function protectsNoKeys([first, ...others]: readonly User[]): boolean {
+  if (first?.name !== "default" || others.length > 0) return false;
+  return first.role === "admin" && !first.prefix && !first.hashes && first.acl?.hasKeys !== false;
 }

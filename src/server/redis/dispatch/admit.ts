@@ -1,29 +1,50 @@
 /** Decides whether a connection's command may run, and whether it needs to. */
 
+import { checkJoined } from "#core/contracts/interfaces/peers.ts";
 import { beyondPrefix, checkRole, checkScope } from "../../security/scope.ts";
+import type { Token } from "../../security/tokens.ts";
 import { checkWhileSubscribed } from "../commands/clients/pubsub.ts";
-import { checkLevel } from "../commands/table/level.ts";
+import { checkLevel, checkScriptLevel } from "../commands/table/level.ts";
+import { denialOf } from "../commands/table/permissions.ts";
 import { toKey } from "../commands/toolkit/arguments.ts";
 import { keysOf } from "../commands/toolkit/plans.ts";
 import type { Args } from "../resp/parser.ts";
+import { ReplyError } from "../resp/reply.ts";
 import { type Client, type Command, type NamedCommand, notAdmitted } from "../session/client.ts";
-import { checkWhileLoading } from "./loading.ts";
+import { AWAITS_LOAD, checkWhileLoading } from "./loading.ts";
 
 /** Throws if the client may not run or queue the command now. */
 export function admit(command: NamedCommand, args: Args, client: Client): void {
   checkToken(command, args, client);
   if (client.server.loading !== undefined) checkWhileLoading(command, client.server.loading);
   checkLevel(command, client);
+  if (command.kind === "script") checkScriptLevel(client);
   if (client.onlyListens) checkWhileSubscribed(command);
   if (command.kind !== "plan") command.check?.(args, client);
 }
 
-function checkToken(command: Command, args: Args, client: Client): void {
+function checkToken(command: NamedCommand, args: Args, client: Client): void {
   if (command.needs === "nothing") return;
   if (!client.admitted) throw notAdmitted();
+  client.followLevel();
   const { token } = client;
   if (token === undefined) return;
-  checkRole(token, command.needs);
+  if (token.acl === undefined) checkRoleAndPrefix(token, command, args, client);
+  else checkAcl(token, command, args, client);
+}
+
+function checkAcl(token: Token, command: NamedCommand, args: Args, { server }: Client): void {
+  const denial = denialOf(token, command, args);
+  if (token.former !== undefined && (denial !== undefined || command.kind === "script")) {
+    // The command waits until the node knows whether the former role applies.
+    if (server.loading?.isMember) throw AWAITS_LOAD;
+    checkJoined(server.peers);
+  }
+  if (denial !== undefined) throw new ReplyError(`NOPERM ${denial}`);
+}
+
+function checkRoleAndPrefix(token: Token, command: Command, args: Args, client: Client): void {
+  if (command.needs !== "nothing") checkRole(token, command.needs);
   if (command.needs === "admin" && token.prefix !== "") throw beyondPrefix(token);
   // The store checks keys too. Checking here fails only this command, before any of it runs.
   if (token.prefix !== "")

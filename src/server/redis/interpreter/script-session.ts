@@ -7,7 +7,8 @@ import { checkRole } from "../../security/scope.ts";
 import { includesRole } from "../../security/tokens-file.ts";
 import { keyArguments, runsInScripts } from "../commands/table/command.ts";
 import { checkLevel } from "../commands/table/level.ts";
-import { findCommand } from "../commands/table/table.ts";
+import { denialOf } from "../commands/table/permissions.ts";
+import { findCommand, lookUp } from "../commands/table/table.ts";
 import { keysUsedBy } from "../commands/toolkit/plans.ts";
 import { reach } from "../commands/toolkit/reach.ts";
 import { BudgetExceeded, type Script, type ScriptHost } from "../lua/run.ts";
@@ -97,6 +98,7 @@ export class ScriptSession implements InScript, ScriptHost {
     const command = this.#find(args);
     if (command === "unknown") return undefined;
     if (token === undefined) return true;
+    if (token.acl) return denialOf(token, lookUp(args) as NamedCommand, args) === undefined;
     if (command === "arity") return false;
     if (command.needs === "nothing") return true;
     if (command.needs === "admin" && token.prefix !== "") return false;
@@ -166,7 +168,10 @@ export class ScriptSession implements InScript, ScriptHost {
     if (!runsInScripts(command)) {
       fail("This Redis command is not allowed from script");
     }
-    if (this.token && command.needs !== "nothing") checkRole(this.token, command.needs);
+    const { token } = this;
+    const denial = token && denialOf(token, command, args);
+    if (denial !== undefined) fail(`ACL failure in script: ${denial}`);
+    if (token && !token.acl && command.needs !== "nothing") checkRole(token, command.needs);
     if (command.needs === "write" && !this.#run.writes) {
       fail("Write commands are not allowed from read-only scripts.");
     }

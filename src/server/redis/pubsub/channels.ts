@@ -80,7 +80,7 @@ export class Channels {
   /** Throws unless these names may be used now. For a pattern, `token` is left out. */
   check(names: readonly string[], token?: Token): void {
     checkJoined(this.#options.peers);
-    const prefix = prefixOf(token);
+    const prefix = channelPrefixOf(token);
     for (const name of names) {
       if (name.length > TEXT_KEY_BYTES_MAX) {
         throw refusal(
@@ -221,6 +221,11 @@ export class Channels {
     }
     return count;
   }
+}
+
+/** ACL rules have channels of their own, which are checked when a command is admitted. */
+export function channelPrefixOf(token: Pick<Token, "prefix" | "acl"> | undefined): string {
+  return token?.acl === undefined ? prefixOf(token) : "";
 }
 
 /** A token's prefix, with one character per byte. */

@@ -4,7 +4,7 @@ import { checkScope } from "../../security/scope.ts";
 import type { Token } from "../../security/tokens.ts";
 import { copyOf } from "../resp/parser.ts";
 import { echoed, fail, joined, nil, type Protocol, type Reply } from "../resp/reply.ts";
-import { type Channels, prefixOf, type Recipient } from "./channels.ts";
+import { type Channels, channelPrefixOf, type Recipient } from "./channels.ts";
 import { type Kind, LETTERS } from "./envelope.ts";
 import type { Mailbox } from "./mailbox.ts";
 
@@ -91,12 +91,22 @@ export class Subscriber implements Recipient {
 
   /** A token that covers less than the previous one closes a connection with subscriptions. */
   useToken(token: Token | undefined): void {
-    const prefix = prefixOf(token);
+    const prefix = channelPrefixOf(token);
     if (this.count > 0 && !this.prefix.startsWith(prefix)) this.client.quits = true;
+    // Its library subscribes again, and then meets the rules that have replaced the role.
+    if (token?.former !== undefined && token.former === this.#token && !this.#keepsAll(token)) {
+      this.#revoked();
+    }
     this.#token?.revoked.removeEventListener("abort", this.#revoked);
     token?.revoked.addEventListener("abort", this.#revoked);
     this.#token = token;
     this.prefix = prefix;
+  }
+
+  #keepsAll({ acl, allowed }: Token): boolean {
+    const keeps = (kind: Kind) =>
+      acl?.channels.includes("*") && allowed?.has(`${LETTERS[kind]}subscribe`);
+    return KINDS.every((kind) => this.names[kind].size === 0 || keeps(kind));
   }
 
   close(): void {

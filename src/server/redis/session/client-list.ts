@@ -28,11 +28,11 @@ export function serveClientList(server: Server): void {
 /**
  * Returns each node's lines for `list`, or else how many connections it has acted on. A filter is
  * `skip=id`, `maxage=seconds` or `fact=value`, and several for one fact are alternatives. A token
- * reaches only its own connections, unless it is an admin token without a prefix.
+ * reaches only its own connections, unless it is an admin token without a prefix, or has ACL rules.
  */
 export async function actEverywhere(client: Client, action: Action, filters: readonly string[]) {
-  const { server } = client;
-  const owner = client.token && client.isAdmin ? EVERY_OWNER : ownerOf(client);
+  const { server, token } = client;
+  const owner = token && (token.acl || client.isAdmin) ? EVERY_OWNER : ownerOf(client);
   const question = [owner, action, ...filters];
   // It always yields, because a connection can't kill itself while it is being dispatched.
   const others = await server.peers.ask("clients", question, { timeoutMs: ANSWER_MS });

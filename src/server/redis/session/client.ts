@@ -11,8 +11,9 @@ import type { Grant, Operation } from "#core/contracts/requests/operations.ts";
 import { hasGivenUp, LEFTOVER_MS } from "#core/contracts/requests/origin.ts";
 import type { Condition } from "#core/contracts/requests/transaction.ts";
 import type { View } from "#core/engine/view.ts";
-import { scopeService } from "../../security/scope.ts";
+import { isConfined, scopeService } from "../../security/scope.ts";
 import type { Token } from "../../security/tokens.ts";
+import { tokenAtLevel } from "../../security/users.ts";
 import type { ChannelKind } from "../pubsub/envelope.ts";
 import type { Mailbox } from "../pubsub/mailbox.ts";
 import { Subscriber } from "../pubsub/subscriber.ts";
@@ -237,6 +238,8 @@ export class Client implements NodeSession {
   /** Set by CLIENT SETNAME and CLIENT SETINFO. */
   readonly labels = { name: "", "lib-name": "", "lib-ver": "" };
   token: Token | undefined;
+  /** What it has logged in with. `token` is this one, or its former one. */
+  #login: Token | undefined;
   queue: Queue | undefined;
   readonly watched = new Map<string, Condition>();
   /** The memory used by the queue and the watched keys. */
@@ -290,10 +293,11 @@ export class Client implements NodeSession {
     return this.token ? !this.token.revoked.aborted : this.server.access?.tokens === undefined;
   }
 
-  /** Whether it may run the commands that need `admin`. */
+  /** Whether it may run all of the commands that need `admin`. */
   get isAdmin(): boolean {
     const { token } = this;
-    return this.admitted && (token === undefined || (token.role === "admin" && !token.prefix));
+    if (token === undefined) return this.admitted;
+    return this.admitted && token.role === "admin" && !isConfined(token);
   }
 
   /** Whether it is in subscriber mode, which RESP3 does not have. */
@@ -320,8 +324,22 @@ export class Client implements NodeSession {
     return this.subscriber;
   }
 
-  useToken(token: Token | undefined): void {
+  /** Applies a change of the feature level to a user that has a former role. */
+  followLevel(): void {
+    const login = this.#login;
+    if (login?.former === undefined || this.#tokenOf(login) === this.token) return;
+    this.useToken(login);
+  }
+
+  /** The empty node that answers during a load does not know the level. */
+  #tokenOf(login: Token): Token {
+    return this.server.loading === undefined ? tokenAtLevel(login, this.server.peers) : login;
+  }
+
+  useToken(login: Token | undefined): void {
     const { service } = this.server;
+    const token = login && this.#tokenOf(login);
+    this.#login = login;
     this.token = token;
     this.subscriber?.useToken(token);
     this.tracker?.tokenChanged();
@@ -332,7 +350,7 @@ export class Client implements NodeSession {
   nodeChanged(): void {
     this.reads.service = this.server.service;
     this.subscriber?.moveTo(this.server.channels);
-    this.useToken(this.token);
+    this.useToken(this.#login);
   }
 
   stopTracking(): void {

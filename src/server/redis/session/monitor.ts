@@ -26,7 +26,7 @@ function show(command: NamedCommand, args: Args, client: Client): void {
   for (const monitor of server.monitors) {
     const { mailbox } = monitor.toSubscriber();
     // Its token may have been revoked or replaced since.
-    if (!monitor.isAdmin) mailbox.disconnect();
+    if (!monitor.isAdmin && !monitor.token?.allowed?.has("monitor")) mailbox.disconnect();
     else if (!monitor.quits) mailbox.push(frame);
   }
   server.channels.deliveries.limit();

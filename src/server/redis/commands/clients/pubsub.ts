@@ -2,7 +2,7 @@
 
 import { compileGlob } from "#base/glob.ts";
 import { type TimeSlice, UNSTOPPABLE } from "#base/scheduling/time-slice.ts";
-import { prefixOf, SENTINEL_CHANNELS } from "../../pubsub/channels.ts";
+import { channelPrefixOf, SENTINEL_CHANNELS } from "../../pubsub/channels.ts";
 import type { ChannelKind, Kind } from "../../pubsub/envelope.ts";
 import { literalOf } from "../../pubsub/patterns.ts";
 import { badSubcommand, errorReply } from "../../resp/errors.ts";
@@ -251,7 +251,7 @@ async function listChannels(args: Args, client: Client, kind: ChannelKind): Prom
   const [, , pattern] = args;
   if (args.length > 3) throw badSubcommand(args);
   server.channels.check([pattern ?? ""]);
-  const [prefix, literal] = [prefixOf(token), literalOf(pattern ?? "")];
+  const [prefix, literal] = [channelPrefixOf(token), literalOf(pattern ?? "")];
   const matches = compileGlob(pattern ?? "*");
   const start = literal.startsWith(prefix) ? literal : prefix;
   const names = await server.channels.census.names(kind, start, signal);
@@ -278,5 +278,5 @@ async function countSubscribers(
 
 async function countPatterns(_: Args, client: Client): Promise<Reply> {
   const { census } = client.server.channels;
-  return integer(await census.patternCount(prefixOf(client.token), client.whileOpen()));
+  return integer(await census.patternCount(channelPrefixOf(client.token), client.whileOpen()));
 }

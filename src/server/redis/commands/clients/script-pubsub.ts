@@ -2,7 +2,7 @@
 
 import { compileGlob } from "#base/glob.ts";
 import { beyondPrefix } from "../../../security/scope.ts";
-import { prefixOf } from "../../pubsub/channels.ts";
+import { channelPrefixOf } from "../../pubsub/channels.ts";
 import type { ChannelKind, Kind } from "../../pubsub/envelope.ts";
 import type { Args } from "../../resp/parser.ts";
 import { array, echoed, integer, type Reply } from "../../resp/reply.ts";
@@ -14,7 +14,7 @@ export function publishInScript(
   kind: ChannelKind,
 ): Reply {
   const { token } = script;
-  if (token && !channel.startsWith(prefixOf(token))) throw beyondPrefix(token);
+  if (token && !channel.startsWith(channelPrefixOf(token))) throw beyondPrefix(token);
   script.server.channels.checkPublish(channel);
   return integer(script.publish(channel, message, kind));
 }
@@ -28,7 +28,7 @@ export function countLocalSubscribers(
   { server, token }: InScript,
   kind: ChannelKind,
 ): Reply {
-  const prefix = prefixOf(token);
+  const prefix = channelPrefixOf(token);
   if (token && names.some((name) => !name.startsWith(prefix))) throw beyondPrefix(token);
   const local = server.channels.local[kind];
   return array(names.flatMap((name) => [echoed(name), integer(local.get(name)?.size ?? 0)]));
@@ -42,7 +42,7 @@ export function countLocalPatterns(args: Args, script: InScript): Reply {
 function subscribed(kind: Kind, [, , pattern = "*"]: Args, script: InScript): string[] {
   const { channels } = script.server;
   channels.check([pattern]);
-  const [prefix, matches] = [prefixOf(script.token), compileGlob(pattern)];
+  const [prefix, matches] = [channelPrefixOf(script.token), compileGlob(pattern)];
   return [...channels.local[kind].keys()].filter((name) => {
     script.checkTime();
     return name.startsWith(prefix) && matches(name);

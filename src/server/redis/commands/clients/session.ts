@@ -28,7 +28,12 @@ export const SESSION = inGroup("connection", {
     since: "6.0.0",
     level: 5,
     fast: true,
-    ...atNode(-1, hello, { needs: "nothing", slowOnPurpose: true, secretFrom: 2 }),
+    ...atNode(-1, hello, {
+      needs: "nothing",
+      slowOnPurpose: true,
+      secretFrom: 2,
+      check: checkHello,
+    }),
   },
   auth: {
     summary: "Logs in with a token as the password.",
@@ -36,7 +41,7 @@ export const SESSION = inGroup("connection", {
     since: "1.0.0",
     level: 5,
     fast: true,
-    ...atNode(-2, auth, { needs: "nothing", slowOnPurpose: true, secretFrom: 1 }),
+    ...atNode(-2, auth, { needs: "nothing", slowOnPurpose: true, secretFrom: 1, check: checkAuth }),
   },
   quit: {
     summary: "Ends the connection after the pending replies.",
@@ -160,6 +165,22 @@ export const SESSION = inGroup("connection", {
     ...atNode(2, () => array([])),
   },
 });
+
+/** A transaction is applied as one user, so the rules of another could not limit the rest of it. */
+function checkAuth(args: Args, { queue, token, server }: Client): void {
+  if (queue === undefined || token === undefined || server.credentials === "token") return;
+  if (token.name !== (args.length > 2 ? args[1] : "default")) {
+    fail("A transaction can't change the user; log in before MULTI.");
+  }
+}
+
+function checkHello(args: Args, client: Client): void {
+  for (let at = 2; at < args.length; ) {
+    const logsIn = /^auth$/i.test(args[at] ?? "");
+    if (logsIn) checkAuth(args.slice(at, at + 3), client);
+    at += logsIn ? 3 : 2;
+  }
+}
 
 async function hello([, version, ...options]: Args, client: Client): Promise<Reply> {
   const protocol =

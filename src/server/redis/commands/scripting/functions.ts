@@ -1,6 +1,6 @@
 /** FCALL and FUNCTION. See ../../functions/DESIGN.md. */
 import { compileGlob } from "#base/glob.ts";
-import { beyondPrefix } from "../../../security/scope.ts";
+import { beyondPrefix, isConfined } from "../../../security/scope.ts";
 import { runStep } from "../../functions/leader-steps.ts";
 import { callOfStep, Libraries, type LibraryChange, resultOf } from "../../functions/libraries.ts";
 import { type Library, NAME_LENGTH_MAX } from "../../functions/library.ts";
@@ -156,7 +156,7 @@ function changing(arity: number, changeOf: (args: Args) => LibraryChange): Comma
 function checkChange(_: Args, client: Client): void {
   const { token, queue, server } = client;
   // All tokens share the libraries.
-  if (token?.prefix) throw beyondPrefix(token);
+  if (token && isConfined(token)) throw beyondPrefix(token);
   if (queue !== undefined && server.service.partitioned !== undefined) {
     fail("A change of the libraries affects every partition; send it outside MULTI.");
   }

@@ -2,7 +2,7 @@
 
 import { checkJoined } from "#core/contracts/interfaces/peers.ts";
 import type { CalledScript } from "#core/contracts/requests/operations.ts";
-import { beyondPrefix } from "../../../security/scope.ts";
+import { beyondPrefix, isConfined } from "../../../security/scope.ts";
 import type { Script } from "../../lua/run.ts";
 import { hasFlag } from "../../lua/shebang.ts";
 import { prefixOf, SHARD_MARK } from "../../pubsub/channels.ts";
@@ -206,7 +206,7 @@ async function exists(args: Args, client: Client): Promise<Reply> {
 
 async function flush([, , ...options]: Args, { server, token }: Client): Promise<Reply> {
   // All tokens share the scripts.
-  if (token?.prefix) throw beyondPrefix(token);
+  if (token && isConfined(token)) throw beyondPrefix(token);
   if (!/^(a?sync)?$/i.test(options.join(" "))) {
     fail("SCRIPT FLUSH only support SYNC|ASYNC option");
   }

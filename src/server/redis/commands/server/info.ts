@@ -11,6 +11,7 @@ import { REDIS_VERSION } from "#base/redis-version.ts";
 import type { MemoryStatus } from "#core/contracts/api/memory.ts";
 import type { NodeStatus } from "#core/contracts/api/status.ts";
 import { ALL_DATABASES } from "#core/entries/keys/databases.ts";
+import { isConfined } from "../../../security/scope.ts";
 import type { Args } from "../../resp/parser.ts";
 import { array, bulk, OK, type Reply, verbatim } from "../../resp/reply.ts";
 import type { NodeSession } from "../../session/client.ts";
@@ -80,7 +81,7 @@ function sectionsOf({ server, token, database }: NodeSession): Readonly<Record<s
     Replication: { role: "master" },
     Cluster: { cluster_enabled: 0 },
   };
-  if (token?.prefix) return ofHandshakes;
+  if (token && isConfined(token)) return ofHandshakes;
   const { service, clients, counts, channels, maxConnections, tracking } = server;
   const status = service.status();
   const stalls = server.stalls();

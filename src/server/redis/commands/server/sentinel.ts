@@ -1,6 +1,8 @@
 /** The commands with which clients in Sentinel mode find a node; see ../../sentinel/DESIGN.md. */
+
 import { createHash } from "node:crypto";
 import { named } from "#base/terms.ts";
+import { isConfined } from "../../../security/scope.ts";
 import type { Args } from "../../resp/parser.ts";
 import { array, bulk, fail, integer, map, nil, type Reply, ReplyError } from "../../resp/reply.ts";
 import { type Endpoint, textOf } from "../../sentinel/endpoint.ts";
@@ -82,7 +84,7 @@ export const SENTINEL = inGroup("server", {
 const ON_THIS_MACHINE = /^(::1$|(::ffff:)?127\.|\/)/i;
 
 function role(_: Args, { server, token }: Client): Reply {
-  const offset = token?.prefix ? 0 : server.service.status().watermark;
+  const offset = token && isConfined(token) ? 0 : server.service.status().watermark;
   return array([bulk("master"), integer(offset), array([])]);
 }
 

@@ -47,6 +47,8 @@ function nextGet(first: Args, client: Client, following: Parser): Args | undefin
   const next = following.peek();
   if (next === undefined || next instanceof Error || next.length !== 2 || next[0] !== first[0])
     return undefined;
+  // A rule such as `+get|name` allows only one key.
+  if (client.token?.allowed?.has("get") === false) return undefined;
   return ALLOWS.nextGet(client) ? next : undefined;
 }
 

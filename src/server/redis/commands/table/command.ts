@@ -266,14 +266,18 @@ export function keyFlagsOf({ keyFlags, kind, needs }: NamedCommand, args: Args):
   return keyFlags ?? [needs === "write" || kind === "script" ? "RW access update" : "RO access"];
 }
 
+/** Each command of a user with a prefix needs these. */
+const SYNTAX_WORDS = new Map<string, readonly string[]>();
+const toWords = (syntax: string) => syntax.split(" ");
+
 /** The arguments that are keys, wherever the syntax puts them. None if they can't be located. */
 export function keyArguments(command: NamedCommand, args: Args): Args {
-  const words = command.syntax.split(" ");
+  const words = SYNTAX_WORDS.getOrInsertComputed(command.syntax, toWords);
   if (words.includes("STREAMS")) {
+    let at = 1;
     // A group or consumer may be named "streams".
-    const first = /^group$/i.test(args[1] ?? "") ? 4 : 1;
-    const start = 1 + args.findIndex((arg, at) => at >= first && /^streams$/i.test(arg));
-    return start === 0 ? [] : args.slice(start, (start + args.length) >>> 1);
+    while (!/^streams$/i.test(args[at] ?? "streams")) at += /^group$/i.test(args[at] ?? "") ? 3 : 1;
+    return args.slice(at + 1, (at + 1 + args.length) >>> 1);
   }
   // The syntax leaves out the command's name.
   const countAt = 1 + words.indexOf("numkeys");

@@ -2,7 +2,18 @@
 
 import { refusal } from "#base/errors.ts";
 import { FEATURE_LEVEL_MIN } from "#core/contracts/protocol/protocol.ts";
+import { ACL_LEVEL } from "#core/contracts/requests/operations.ts";
 import type { NamedCommand, NodeSession } from "../../session/client.ts";
+
+/** An older leader would run the script's commands without the user's rules. */
+export function checkScriptLevel({ server, token }: NodeSession): void {
+  if (token?.acl === undefined || ACL_LEVEL <= server.peers.featureLevel) return;
+  throw refusal(
+    "upgrade_first",
+    "Some nodes can't apply this user's rules to a script; upgrade them to " +
+      `kvnode ${server.version}.`,
+  );
+}
 
 /** The error begins like that of the previous release, so that libraries keep their fallback. */
 export function checkLevel({ level, typed }: NamedCommand, { server }: NodeSession): void {

@@ -1,0 +1,73 @@
+/** The rules of a user that begin with + or -. They are in lowercase here. */
+
+import { NotAllowed } from "../../config/setting.ts";
+import type { User } from "../../config/settings.ts";
+import { CATEGORIES, categoriesOf } from "../../redis/commands/table/command.ts";
+import { verdictOf } from "../../redis/commands/table/permissions.ts";
+import { adviceFor } from "../../redis/commands/table/refusals.ts";
+import { COMMANDS, PARENTS } from "../../redis/commands/table/table.ts";
+
+/** Names that only Redis 8, its modules, Valkey or Sentinel have. A rule for one has no effect. */
+const OF_OTHER_SERVERS = [
+  /^@(array|json|search|timeseries|bloom|cuckoo|cms|topk|tdigest)$/,
+  /^(json|_?ft|ts|bf|cf|cms|topk|tdigest)\./,
+  /^v(add|card|dim|emb|[gs]etattr|info|ismember|links|randmember|range|rem|sim)$/,
+  /^ar(count|(del|get)range|del|m?[gs]et|grep|info|insert|lastitems|len|next|op|ring|scan|seek)$/,
+  /^(digest|increx|msetex|trimslots|clusterscan|xackdel|xcfgset|xdelex|xidmprecord|xnack)$/,
+  /^(hotkeys|commandlog|sentinel)(\||$)/,
+  /^(client\|(capa|import-source)|script\|show)$/,
+];
+
+/** As in Redis, a misspelled name is an error, because its command might stay allowed. */
+export function checkCommandRule(rule: string): void {
+  const target = rule.slice(1);
+  const [name = "", word, ...others] = target.split("|");
+  const hasSubcommands = PARENTS.has(name) || /^(cluster|latency|hotkeys|commandlog)$/.test(name);
+  const namesArgument = word !== undefined && !hasSubcommands;
+  const isValid = namesArgument ? /^\+[^@]/.test(rule) && isKnown(name) : isKnown(target);
+  if (isValid && word !== "" && others.length === 0 && /^[!-~]+$/.test(rule)) return;
+  throw new NotAllowed(
+    `its rule ${JSON.stringify(rule.slice(0, 40))} names no command, subcommand or category, so ` +
+      "correct or remove that rule",
+  );
+}
+
+function isKnown(name: string): boolean {
+  if (OF_OTHER_SERVERS.some((names) => names.test(name))) return true;
+  if (name.startsWith("@")) return name === "@all" || CATEGORIES.includes(name.slice(1));
+  return Object.hasOwn(COMMANDS, name) || PARENTS.has(name) || adviceFor(name) !== undefined;
+}
+
+/** The role only describes the user. With `read`, its scripts are known to write nothing. */
+export function summaryOf(rules: string): Required<Pick<User, "role" | "allowed">> {
+  const allowed = new Set(["@read", "@write"]);
+  let role: User["role"] = "read";
+  for (const [name, command] of Object.entries(COMMANDS)) {
+    const verdict = verdictOf(rules, command);
+    if (command.needs === "write" && (verdict === true || verdict.length > 0)) role = "write";
+    if (verdict === true) allowed.add(name);
+    else if (command.keys !== undefined) {
+      const categories = categoriesOf(command);
+      if (categories.includes("dangerous")) continue;
+      for (const category of categories) allowed.delete(`@${category}`);
+    }
+  }
+  return rules === "+@all" ? { role: "admin", allowed: allowed.add("@all") } : { role, allowed };
+}
+
+/** What a role allows anyway, so that release 0.8 let these rules accompany it. */
+const WITH_READ = /^\+(@(read|connection|transaction)|ping|echo|info|select|hello|auth|time)$/;
+const WITH_WRITE = /^\+@(write|pubsub|scripting|blocking|keyspace)$/;
+
+/** The role that release 0.8 gave for these rules. Undefined if it refused them. */
+export function formerRoleOf(commands: readonly string[]): User["formerRole"] {
+  const removed = commands.filter((rule) => rule.startsWith("-"));
+  if (removed.some((rule) => rule !== "-@admin")) return undefined;
+  if (commands[0] === "+@all" && removed.length === 0) return "admin";
+  const added = commands.filter((rule) => rule.startsWith("+") && rule !== "+@all");
+  const reads = commands[0] === "+@all" || added.includes("+@read");
+  const writes = commands[0] === "+@all" || added.includes("+@write");
+  const fits = (rule: string) => WITH_READ.test(rule) || (writes && WITH_WRITE.test(rule));
+  if (!reads || !added.every(fits)) return undefined;
+  return writes ? "write" : "read";
+}

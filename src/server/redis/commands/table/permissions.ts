@@ -1,0 +1,68 @@
+/** Applies a user's ACL rules to a command, as Redis does. */
+
+import { compileGlob } from "#base/glob.ts";
+import type { Acl, Grant } from "#core/contracts/requests/operations.ts";
+import { prefixOf } from "../../pubsub/channels.ts";
+import type { Args } from "../../resp/parser.ts";
+import type { NamedCommand, NodeCommand } from "../../session/client.ts";
+import { categoriesOf, keyArguments } from "./command.ts";
+
+/** `true` allows the command. A list allows it only with one of these first arguments. */
+type Verdict = true | readonly string[];
+
+/** By the text of the rules. Both caches hold only what the nodes' configurations contain. */
+const VERDICTS = new Map<string, Map<NamedCommand, Verdict>>();
+const GLOBS = new Map<string, (channel: string) => boolean>();
+
+const newVerdicts = () => new Map<NamedCommand, Verdict>();
+
+/** Redis's words for why the user may not run the command. Undefined if no ACL rule forbids it. */
+export function denialOf(user: Grant, command: NamedCommand, args: Args): string | undefined {
+  const { acl } = user;
+  if (acl === undefined) return undefined;
+  const verdict = verdictOf(acl.commands, command);
+  if (verdict !== true && !verdict.includes(args[1]?.toLowerCase() ?? "")) {
+    return `User ${user.name} has no permissions to run the '${nameOf(command)}' command`;
+  }
+  if (!acl.hasKeys || user.prefix !== "") {
+    const prefix = prefixOf(user);
+    for (const key of keyArguments(command, args)) {
+      if (!acl.hasKeys || !key.startsWith(prefix)) return "No permissions to access a key";
+    }
+  }
+  const lacksChannel = command.kind === "node" && !hasChannels(acl, command, args);
+  return lacksChannel ? "No permissions to access a channel" : undefined;
+}
+
+export function verdictOf(rules: string, command: NamedCommand): Verdict {
+  const verdicts = VERDICTS.getOrInsertComputed(rules, newVerdicts);
+  return verdicts.get(command) ?? verdicts.getOrInsert(command, applyRules(rules, command));
+}
+
+function applyRules(rules: string, command: NamedCommand): Verdict {
+  if (command.needs === "nothing") return true;
+  const name = nameOf(command);
+  const [parent] = name.split("|");
+  const targets = [name, parent, "@all", ...categoriesOf(command).map((each) => `@${each}`)];
+  let isAllowed = false;
+  let firstArguments: string[] = [];
+  for (const rule of rules.split(" ")) {
+    if (targets.includes(rule.slice(1))) [isAllowed, firstArguments] = [rule.startsWith("+"), []];
+    else if (rule.startsWith(`+${name}|`)) firstArguments.push(rule.slice(`+${name}|`.length));
+  }
+  return isAllowed || firstArguments;
+}
+
+function nameOf({ typed }: NamedCommand): string {
+  return typed.toLowerCase().replace(" ", "|");
+}
+
+function hasChannels({ channels }: Acl, command: NamedCommand & NodeCommand, args: Args): boolean {
+  const usesChannels = command.publishes || command.subscription === "subscribe";
+  if (!usesChannels || channels.includes("*")) return true;
+  const names = command.publishes ? args.slice(1, 2) : args.slice(1);
+  // A client's pattern must be the same text as one of the user's.
+  if (command.typed === "PSUBSCRIBE") return names.every((name) => channels.includes(name));
+  const globs = channels.map((pattern) => GLOBS.getOrInsertComputed(pattern, compileGlob));
+  return names.every((name) => globs.some((matches) => matches(name)));
+}
