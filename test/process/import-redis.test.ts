@@ -285,15 +285,15 @@ describe.if(has("redis-server"))("an import from Redis", () => {
     expect((await dryRun(urlOf(at))).stderr).toContain("kvnode has every command");
     expect(await dryRun(urlOf(replicaAt))).toMatchObject({ commandsChecked: false });
 
-    await primary.eval("for _ = 1, 2 do redis.call('dump', 'hash') end", 0);
+    await primary.eval("for _ = 1, 2 do redis.call('lolwut') end", 0);
     await primary.call("acl", "setuser", "reader", "on", ">secret", "~*", "+@read", "+@connection");
     await primary.swapdb(0, 99).catch(() => {});
     expect(await dryRun(urlOf(at))).toMatchObject({
       code: 0,
-      stderr: expect.stringMatching(/DUMP \(2 calls\): .*kvnode import/),
+      stderr: expect.stringMatching(/LOLWUT \(2 calls\): .*INFO server/),
       commandsChecked: true,
       refusedCommands: [
-        { name: "DUMP", calls: 2 },
+        { name: "LOLWUT", calls: 2 },
         { name: "ACL SETUSER", calls: 1, advice: expect.stringContaining("kvnode token") },
       ],
     });

@@ -220,7 +220,7 @@ describe.if(hasRedis())("with a real Redis", () => {
       redis.register_function('calls', function(keys, args)
         local rcall = redis.pcall
         -- redis.call('SAVE')
-        rcall("dump", keys[1]) redis.call('FLUSHALL') redis.call('memory', 'stats')
+        rcall("swapdb", 0, 1) redis.call('FLUSHALL') redis.call('memory', 'stats')
         redis.call('GET', keys[1]) redis.call('XINFO', args[1]) redis.call('h' .. args[1])
       end)`;
     const large = `${sourceOf("large")}\n--${"x".repeat(8 * 1024 * 1024)}`;
@@ -233,7 +233,7 @@ describe.if(hasRedis())("with a real Redis", () => {
     expect(stderr).toContain("not load 1 function library (long). A library or function has a");
     expect(stderr).toContain("would load 1 function library (calls)");
     expect(stderr.match(/(?<=library calls calls ).*?\./g)).toEqual([
-      "DUMP, which kvnode lacks.",
+      "SWAPDB, which kvnode lacks.",
       "FLUSHALL, which scripts may not call.",
       "MEMORY STATS, which kvnode lacks.",
     ]);

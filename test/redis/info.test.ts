@@ -201,7 +201,7 @@ test.each([
   ["SLAVEOF 127.0.0.1 1", /^-ERR .*kvnode import --follow/],
   ["SCRIPT DEBUG YES", /^-ERR .*redis.log/],
   ["LATENCY HISTOGRAM", /^-ERR unknown command 'LATENCY', .*SLOWLOG GET/],
-  ["DUMP a", /^-ERR unknown command 'DUMP', .*kvnode import/],
+  ["MIGRATE", /^-ERR unknown command 'MIGRATE', .*DUMP and RESTORE/],
   ["ACL LIST", /^-ERR unknown command 'ACL', .*kvnode token/],
   ["CLIENT PAUSE 1", /^-ERR unknown subcommand 'PAUSE'. Try CLIENT HELP. .*kvnode promote/],
 ])("the error for %s begins as libraries expect, and names what to use", async (line, error) => {

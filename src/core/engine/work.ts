@@ -23,6 +23,12 @@ const LIMITS = {
     of: "members",
     advice: "read ranges, or use HSCAN, SSCAN or ZSCAN",
   },
+  decodes: {
+    max: MEMBERS_READ_MAX,
+    does: "decodes",
+    of: "members",
+    advice: "copy so large a key with kvnode import",
+  },
   members: { max: 1_000_000, does: "writes", of: "members", advice: "split it" },
   keys: { max: 1_000_000, does: "writes", of: "keys", advice: "split it" },
   passes: { max: 200_000_000, does: "examines", of: "members", advice: "split it" },
@@ -160,9 +166,15 @@ export class Work {
   }
 
   /** Throws `too_large` unless this many further members may be read and held. */
-  expectReads(count: number): void {
-    this.#check("reads", this.membersRead + count);
+  expectReads(count: number, as: "reads" | "decodes" = "reads"): void {
+    this.#check(as, this.membersRead + count);
     if (count > STEPS) this.checkMemory(count);
+  }
+
+  /** Throws `too_large` unless this many further members may be written. */
+  expectWrites(count: number): void {
+    this.#check("members", this.#membersWritten + count);
+    if (count > STEPS) this.checkMemory(0, count);
   }
 
   /** Counts the lookup of a member. If it exists, `name` is its name or its rank. */
@@ -249,8 +261,8 @@ export class Work {
     );
   }
 
-  checkMemory(furtherReads = 0): void {
-    const bytes = this.#memoryBytes(furtherReads);
+  checkMemory(furtherReads = 0, furtherWrites = 0): void {
+    const bytes = this.#memoryBytes(furtherReads) + MEMORY.perMember * furtherWrites;
     const bytesMax = this.#source.workBytesMax ?? Number.POSITIVE_INFINITY;
     if (bytes <= bytesMax) return;
     throw refusal(

@@ -39,9 +39,8 @@ export class Replay {
   announce(args: Args): void {
     this.#hasCommands = true;
     const command = findCommand(args);
-    // RESTORE is not in the table.
-    if (typeof command === "string") this.#used.add(args[1] ?? "");
-    else if (command.kind === "script" || findsKeys(command.typed, args)) this.#used.addAll();
+    if (typeof command === "string") return;
+    if (command.kind === "script" || findsKeys(command.typed, args)) this.#used.addAll();
     else for (const key of keyArguments(command, args)) this.#used.add(key);
   }
 
@@ -164,6 +163,7 @@ export class Replay {
     return args.map((arg, at) => (isDatabase(at) ? `${this.#storedIn(toCount(arg))}` : arg));
   }
 
+  /** Unlike the command, it loads a collection in parts, so that no request's limit applies. */
   #restore([, key = "", ttl, payload = "", ...options]: Args): Reply {
     const isAbsolute = options.some((option) => /^absttl$/i.test(option));
     const ttlMs = toCount(ttl);

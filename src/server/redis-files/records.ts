@@ -46,6 +46,11 @@ export interface MembersRecord extends KeyRecord {
   readonly history?: LoadedHistory | undefined;
 }
 
+export type WholeCollection = Pick<MembersRecord, "kind" | "type" | "members" | "history">;
+
+/** A value without its key, as DUMP and RESTORE exchange it. */
+export type WholeValue = Pick<StringRecord, "kind" | "value"> | WholeCollection;
+
 export interface LibraryRecord {
   readonly kind: "library";
   readonly source: string;

@@ -5,7 +5,11 @@ import { GROUP_MARK, RECORDS } from "#core/entries/collections/group-records.ts"
 import { chunkOf, membersIn } from "#core/entries/collections/member-chunks.ts";
 import { type CollectionMember, prefixOf } from "#core/entries/collections/member-entry.ts";
 import { type Metadata, parseMetadata } from "#core/entries/collections/metadata.ts";
-import { nameOfId, parseHistory } from "#core/entries/collections/stream-entry.ts";
+import {
+  nameOfId,
+  parseHistory,
+  type StreamHistory,
+} from "#core/entries/collections/stream-entry.ts";
 import { withChunksJoined } from "#core/entries/formats/chunks.ts";
 import type { Write } from "#core/entries/formats/entry.ts";
 import { bytesOf, isCollection } from "#core/entries/formats/value.ts";
@@ -56,12 +60,15 @@ export function* storedRecords(
   }
 }
 
-function unixMsOf({ expiresAtMs }: Pick<Write, "expiresAtMs">, originMs: number) {
+export function unixMsOf({ expiresAtMs }: Pick<Write, "expiresAtMs">, originMs: number) {
   return expiresAtMs === undefined ? undefined : Math.round(originMs + expiresAtMs);
 }
 
 function historyOf({ extra, size }: Metadata): MembersRecord["history"] {
-  const { lastId, entriesAdded, maxDeletedId } = parseHistory(extra, size);
+  return loadedHistoryOf(parseHistory(extra, size));
+}
+
+export function loadedHistoryOf({ lastId, entriesAdded, maxDeletedId }: StreamHistory) {
   return { lastId: nameOfId(lastId), entriesAdded, maxDeletedId: nameOfId(maxDeletedId) };
 }
 

@@ -5,10 +5,16 @@ export const HEADER_BYTES = 9;
 /** The first version of the format that holds each kind of data. */
 export const VERSIONS = {
   checksum: 5,
+  /** Redis 2.6, the first that has DUMP. */
+  dump: 6,
+  /** Redis 4. */
+  binaryScores: 8,
   /** Redis 5 and 6. */
   streams: 9,
   /** Redis 7.0, which also counts what was added to a stream and read by its groups. */
   libraries: 10,
+  /** Redis 7.2. */
+  packedSets: 11,
   /** Valkey 7 and 8. Valkey 9.0 lays streams out in the same way. */
   valkey8: 11,
   /** Redis 8.8 and Valkey 9.1 changed how a listpack stores three sizes. */
@@ -16,7 +22,13 @@ export const VERSIONS = {
   fieldTtls: { redis: 12, valkey: 80 },
   /** All records are known up to these versions. A later one only adds types of records. */
   newest: { redis: 14, valkey: 80 },
+  /** Redis 8.10. kvnode knows all that it writes by default. */
+  templates: 15,
 } as const;
+
+export function isKnownVersion(version: number): boolean {
+  return version <= VERSIONS.templates || version === VERSIONS.newest.valkey;
+}
 
 /** The auxiliary fields that tell who wrote a file. */
 export const AUXILIARY = {
@@ -79,6 +91,11 @@ export const TYPES = {
   stream5: 27,
   array: 28,
 } as const;
+
+/** Whether it is a type of key that kvnode lacks. */
+export function isForeign(code: number | undefined, version: number): boolean {
+  return code === TYPES.module || (code === TYPES.array && version < VERSIONS.fieldTtls.valkey);
+}
 
 /** The first byte of a length that does not fit into 14 bits. */
 export const LENGTH_32 = 0x80;

@@ -1,6 +1,7 @@
 /** The lengths and strings of an RDB file, read through a window and added to its checksum. */
 import { fstatSync, readSync } from "node:fs";
 import { formatBytes } from "#base/bytes.ts";
+import { madeProgress, STEP_BYTES } from "#base/progress.ts";
 import { type Refusal, valueTooLarge } from "../records.ts";
 import { crc64 } from "./crc64.ts";
 import { Cursor, fileError } from "./cursor.ts";
@@ -23,6 +24,12 @@ export class RdbInput extends Cursor {
   refusal: Refusal | undefined;
   /** It only looks for a refusal, and so passes over the packs that are too small for one. */
   isSkimming = false;
+  /** If false, every compressed string is skipped like one above the limit. */
+  decompresses = true;
+  /** How much smaller compression has made the strings so far. */
+  savedBytes = 0;
+  /** Called before this many names and values of a stream's entry are held. It may throw. */
+  onFields: ((count: number) => void) | undefined;
   /** Called with the number of bytes that have been read since the last call. */
   onRead: ((bytes: number) => void) | undefined;
   /** An open file, or all of the bytes. */
@@ -132,7 +139,9 @@ export class RdbInput extends Cursor {
     if (size > stored * LZF_RATIO_MAX || stored > 2 * size) {
       throw this.damaged(`${stored} compressed bytes can't hold a string of ${size}`);
     }
-    if (size > bytesMax) {
+    this.savedBytes += size - stored;
+    madeProgress(1 + Math.floor(size / STEP_BYTES));
+    if (size > bytesMax || (isCompressed && !this.decompresses)) {
       for (let left = stored; left > 0; left -= WINDOW_BYTES) {
         this.advance(Math.min(left, WINDOW_BYTES));
       }

@@ -4,7 +4,7 @@ import { type CollectionMember, expiring } from "#core/entries/collections/membe
 import { toSortable } from "#core/entries/collections/sortable.ts";
 import type { LoadedHistory } from "#core/entries/collections/stream-history.ts";
 import type { Cursor } from "./cursor.ts";
-import { TYPES } from "./format.ts";
+import { TYPES, VERSIONS } from "./format.ts";
 import type { RdbInput } from "./input.ts";
 import { intset, listpack, take, takeCount, type Unpack, ziplist, zipmap } from "./packs.ts";
 import { readStream } from "./read-stream.ts";
@@ -21,7 +21,7 @@ const PACKED = 2;
 /** In place of the length of a score's text, from 253 on. */
 const SPECIAL_SCORES = ["nan", "inf", "-inf"];
 
-export const REDIS_ENCODINGS: Readonly<Record<number, Encoding>> = {
+const REDIS_ENCODINGS: Readonly<Record<number, Encoding>> = {
   [TYPES.list]: ["list", table((input) => ({ name: "", value: input.string() }))],
   [TYPES.listZiplist]: packed("list", ziplist),
   [TYPES.quicklist]: ["list", (input) => quicklist(input, ziplist)],
@@ -49,10 +49,14 @@ export const REDIS_ENCODINGS: Readonly<Record<number, Encoding>> = {
 };
 
 /** For a file that starts with `VALKEY`. The two agree on the types up to `stream3`. */
-export const VALKEY_ENCODINGS: Readonly<Record<number, Encoding>> = {
+const VALKEY_ENCODINGS: Readonly<Record<number, Encoding>> = {
   ...Object.fromEntries(Object.entries(REDIS_ENCODINGS).filter(([n]) => +n <= TYPES.stream3)),
   [TYPES.timedHashValkey]: ["hash", table(valkeyField)],
 };
+
+export function encodingsOf(version: number): Readonly<Record<number, Encoding>> {
+  return version >= VERSIONS.fieldTtls.valkey ? VALKEY_ENCODINGS : REDIS_ENCODINGS;
+}
 
 function table(readMember: (input: RdbInput) => CollectionMember): Read {
   return function* (input): Members {

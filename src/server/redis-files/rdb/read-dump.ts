@@ -2,29 +2,42 @@
 import { type RedisRecord, type StringRecord, withoutPauses } from "../records.ts";
 import { crc64 } from "./crc64.ts";
 import { fileError } from "./cursor.ts";
-import { OPCODES, TYPES, VERSIONS } from "./format.ts";
+import { OPCODES, TYPES } from "./format.ts";
 import { RdbInput } from "./input.ts";
-import { REDIS_ENCODINGS, VALKEY_ENCODINGS } from "./read-collections.ts";
+import { encodingsOf } from "./read-collections.ts";
 import { readParts } from "./read-parts.ts";
 
 const FOOTER_BYTES = 10;
 
 type Target = Pick<StringRecord, "db" | "key" | "expiresAtMs">;
 
-/** `payload` is a byte string. Without a target, it must have only libraries. */
+export interface Payload {
+  readonly body: Buffer;
+  readonly version: number;
+  /** False if zeros stand in its place. */
+  readonly hasChecksum: boolean;
+}
+
+/** Takes a byte string. Returns undefined if its checksum is wrong. */
+export function openPayload(payload: string): Payload | undefined {
+  const bytes = Buffer.from(payload, "latin1");
+  const end = bytes.length - FOOTER_BYTES;
+  if (end < 0) return undefined;
+  const checksum = bytes.readBigUInt64LE(end + 2);
+  const hasChecksum = checksum === crc64(bytes.subarray(0, end + 2));
+  if (!hasChecksum && checksum !== 0n) return undefined;
+  return { body: bytes.subarray(0, end), version: bytes.readUInt16LE(end), hasChecksum };
+}
+
+/** For a payload that Redis has accepted. Without a target, it must have only libraries. */
 export function* readDump(
   payload: string,
   stringBytesMax: number,
   target?: Target,
 ): Generator<RedisRecord> {
-  const bytes = Buffer.from(payload, "latin1");
-  const end = bytes.length - FOOTER_BYTES;
-  const checksum = end < 0 ? undefined : bytes.readBigUInt64LE(end + 2);
-  if (checksum !== 0n && checksum !== crc64(bytes.subarray(0, end + 2))) {
-    throw fileError("has a wrong checksum");
-  }
-  const isValkey = bytes.readUInt16LE(end) >= VERSIONS.fieldTtls.valkey;
-  const input = new RdbInput(bytes.subarray(0, end), 0, stringBytesMax);
+  const opened = openPayload(payload);
+  if (opened === undefined) throw fileError("has a wrong checksum");
+  const input = new RdbInput(opened.body, 0, stringBytesMax);
   if (target === undefined) {
     while (input.left > 0) {
       if (input.byte() !== OPCODES.library) throw input.damaged("a library is expected");
@@ -33,7 +46,7 @@ export function* readDump(
     return;
   }
   const code = input.byte();
-  const encoding = (isValkey ? VALKEY_ENCODINGS : REDIS_ENCODINGS)[code];
+  const encoding = encodingsOf(opened.version)[code];
   if (code === TYPES.string) {
     const value = input.string();
     if (input.refusal === undefined) yield { kind: "string", ...target, value };

@@ -1,5 +1,6 @@
 /** A stream: its entries in listpacks, its history, and its consumer groups. */
 import { countWhile } from "#base/arrays.ts";
+import { madeProgress } from "#base/progress.ts";
 import {
   formatDelivery,
   formatPosition,
@@ -27,7 +28,7 @@ export function* readStream(
     const base = Buffer.from(input.string(RAW_ID_BYTES), "latin1");
     if (base.length !== RAW_ID_BYTES) throw input.damaged("an ID has the wrong size");
     const pack = input.pack();
-    for (const entry of pack ? readEntries(pack, idOf(base)) : []) {
+    for (const entry of pack ? readEntries(input, pack, idOf(base)) : []) {
       if (entry.name <= newest) throw input.damaged("a stream's entries are out of order");
       newest = entry.name;
       size++;
@@ -49,20 +50,26 @@ export function* readStream(
   return history;
 }
 
-function* readEntries(pack: Cursor, base: StreamId): Generator<CollectionMember> {
+function* readEntries(input: RdbInput, pack: Cursor, base: StreamId): Generator<CollectionMember> {
   const elements = listpack(pack);
   const [text, count] = [() => take(elements, pack), () => takeCount(elements, pack)];
+  const pairsToHold = (pairs: number) => {
+    if (pairs > pack.left) throw pack.damaged("a packed value lacks an element");
+    input.onFields?.(2 * pairs);
+    return pairs;
+  };
   const entries = count() + count();
   const sharedNames: string[] = [];
-  for (let left = count(); left > 0; left--) sharedNames.push(text());
+  for (let left = pairsToHold(count()); left > 0; left--) sharedNames.push(text());
   // This and each entry end with a count for walking backward.
   count();
   for (let left = entries; left > 0; left--) {
     const flags = count();
     const id = { ms: add(pack, base.ms, text()), sequence: add(pack, base.sequence, text()) };
     const fields: string[] = [];
-    if (flags & SAME_FIELDS) for (const name of sharedNames) fields.push(name, text());
-    else for (let pairs = count(); pairs > 0; pairs--) fields.push(text(), text());
+    const names = flags & SAME_FIELDS ? sharedNames : undefined;
+    const pairs = pairsToHold(names?.length ?? count());
+    for (let at = 0; at < pairs; at++) fields.push(names?.[at] ?? text(), text());
     count();
     if (fields.length === 0) throw pack.damaged("a stream's entry has no fields");
     if (!(flags & DELETED)) yield { name: nameOfId(id), value: joinFields(fields) };
@@ -86,8 +93,10 @@ function* readGroup(input: RdbInput, form: number): Generator<CollectionMember> 
   const entriesRead = read > COUNT_MAX ? undefined : read;
   yield { name: RECORDS.groups + group, value: formatPosition({ lastId, entriesRead }) };
   const pending = new PendingEntries(input, group);
+  let hasNameless = false;
   for (let consumers = input.count(); consumers > 0; consumers--) {
     const [consumer, seenAtMs] = [readName(), Math.max(0, input.time())];
+    hasNameless ||= consumer === "";
     // When it last got an entry. kvnode keeps only one time.
     if (form >= 3) input.time();
     yield { name: RECORDS.consumers(group) + consumer, value: String(seenAtMs) };
@@ -95,7 +104,7 @@ function* readGroup(input: RdbInput, form: number): Generator<CollectionMember> 
   }
   // XNACK leaves entries without a consumer. XPENDING shows an empty name for them.
   const released = form >= 5 ? input.count() : 0;
-  if (released > 0) yield { name: RECORDS.consumers(group), value: "0" };
+  if (released > 0 && !hasNameless) yield { name: RECORDS.consumers(group), value: "0" };
   for (let left = released; left > 0; left--) yield pending.readOwned("");
   if (pending.unowned > 0) throw input.damaged("a pending entry has no consumer");
 }
@@ -120,6 +129,7 @@ class PendingEntries {
       const id = input.text(RAW_ID_BYTES);
       if (id <= previous) throw input.damaged("a group's pending entries are out of order");
       previous = id;
+      madeProgress();
       rows.text(id).double(Math.max(0, input.time())).double(Math.min(input.length(), COUNT_MAX));
     }
     this.#rows = rows.bytes;

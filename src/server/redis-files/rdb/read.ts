@@ -12,9 +12,9 @@ import {
   withoutPauses,
 } from "../records.ts";
 import { fileError } from "./cursor.ts";
-import { headerOf, OPCODES, TYPES, VERSIONS } from "./format.ts";
+import { headerOf, isForeign, OPCODES, TYPES, VERSIONS } from "./format.ts";
 import { RdbInput } from "./input.ts";
-import { REDIS_ENCODINGS, VALKEY_ENCODINGS } from "./read-collections.ts";
+import { encodingsOf } from "./read-collections.ts";
 import { readParts } from "./read-parts.ts";
 import { readStart } from "./read-start.ts";
 import {
@@ -68,13 +68,12 @@ export function* readRdbInSteps(fd: number, options: RdbOptions): RecordSteps<Rd
   input.onRead = options.onRead;
   const { version, origin, code: first } = readStart(input);
   const isValkey = version >= VERSIONS.fieldTtls.valkey;
-  const encodings = isValkey ? VALKEY_ENCODINGS : REDIS_ENCODINGS;
+  const encodings = encodingsOf(version);
   let db = 0;
   let expiresAtMs: number | undefined;
   for (let code = first; code !== OPCODES.end; code = input.byte()) {
     const encoding = encodings[code];
-    const isForeign = code === TYPES.module || (code === TYPES.array && !isValkey);
-    if (code === TYPES.string || encoding !== undefined || isForeign) {
+    if (code === TYPES.string || encoding !== undefined || isForeign(code, version)) {
       const key = input.string(TEXT_BYTES, "the key");
       const name = key !== "" || input.refusal === undefined ? key : undefined;
       if (key.length > KEY_BYTES_MAX) input.refusal ??= KEY_TOO_LARGE;

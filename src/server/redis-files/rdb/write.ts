@@ -1,8 +1,6 @@
 /** Writes records as an RDB file of the lowest version that holds them. See ../DESIGN.md. */
 import { hasIds } from "#base/collection-types.ts";
 import { invariant } from "#base/invariant.ts";
-import type { CollectionMember } from "#core/entries/collections/member-entry.ts";
-import { fromSortable } from "#core/entries/collections/sortable.ts";
 import type { Dialect, LibraryRecord, MembersRecord, StringRecord } from "../records.ts";
 import { crc64, crc64OfZeros } from "./crc64.ts";
 import {
@@ -15,8 +13,8 @@ import {
   VERSIONS,
 } from "./format.ts";
 import { Output } from "./output.ts";
-import { isEntry, StreamWriter } from "./write-stream.ts";
-import { fitsTimedListpack, timeOf, writeTimedListpack } from "./write-timed-hash.ts";
+import { type CollectionShape, CollectionWriter, shapeOf } from "./write-collection.ts";
+import { fitsTimedListpack, writeTimedListpack } from "./write-timed-hash.ts";
 
 export interface RdbWriterOptions {
   readonly dialect: Dialect;
@@ -34,14 +32,6 @@ export interface RdbWriterOptions {
   readonly loadedVersion?: number | undefined;
   /** Byte strings that directly follow the header, uncompressed. Redis ignores unknown names. */
   readonly auxiliary?: Readonly<Record<string, string>> | undefined;
-}
-
-/** What the file states before a collection's members. */
-export interface CollectionShape {
-  /** The members of all parts. A stream's group records don't count. */
-  readonly size: number;
-  /** Whether any field of a hash has a TTL. */
-  readonly hasFieldTtls?: boolean | undefined;
 }
 
 export interface WrittenRdb {
@@ -72,10 +62,9 @@ export class RdbWriter {
   #crc = 0n;
   #writtenBytes = 0;
   #db: number | undefined;
-  /** The type in the file of the current collection, and how many members it still lacks. */
-  #code = 0;
+  #collection: CollectionWriter | undefined;
+  /** How many members that collection still lacks. */
   #missing = 0;
-  #stream: StreamWriter | undefined;
 
   constructor(options: RdbWriterOptions) {
     this.#options = options;
@@ -134,55 +123,27 @@ export class RdbWriter {
       writeTimedListpack(this.#startKey(record, TYPES.timedListpack), members);
       return;
     }
-    const count = hasIds(type) ? members.filter(isEntry).length : members.length;
+    const part = shapeOf(type, members);
     if (isFirst) {
-      const whole = isLast ? { size: count, hasFieldTtls: members.some(hasTtl) } : shape;
+      const whole = isLast ? part : shape;
       invariant(whole !== undefined, "a collection of several parts has a shape");
       if (whole.size === 0 && isLast && !hasIds(type)) return;
       this.#startCollection(record, whole);
     }
-    for (const member of members) this.#addMember(member);
-    this.#missing -= count;
-    if (isLast) this.#stream?.end(this.#output, record.history);
+    const collection = this.#collection;
+    invariant(collection !== undefined, "a collection begins with its first part");
+    for (const member of members) collection.add(this.#output, member);
+    this.#missing -= part.size;
+    if (isLast) collection.end(this.#output, record.history);
   }
 
-  #startCollection(record: MembersRecord, { size, hasFieldTtls }: CollectionShape): void {
-    const { dialect, loadedVersion: serverVersion = VERSIONS.fieldTtls[dialect] } = this.#options;
-    if (record.type === "stream") {
-      const hasCounters = serverVersion >= VERSIONS.libraries;
-      this.#code = hasCounters ? TYPES.stream2 : TYPES.stream1;
-      if (hasCounters) this.#require(VERSIONS.libraries);
-    } else if (record.type === "hash" && hasFieldTtls) {
-      this.#code = dialect === "valkey" ? TYPES.timedHashValkey : TYPES.timedHash;
-      this.#require(VERSIONS.fieldTtls[dialect]);
-    } else this.#code = TYPES[record.type];
-    const output = this.#startKey(record, this.#code);
-    this.#missing = size;
-    // The fields' times count from this one, which need not be the earliest of them.
-    if (this.#code === TYPES.timedHash) output.time(1);
-    const start = { size, firstPart: record.members, serverVersion };
-    this.#stream = hasIds(record.type) ? new StreamWriter(output, start) : undefined;
-    if (this.#stream === undefined) output.length(size);
-  }
-
-  #addMember(member: CollectionMember): void {
-    const output = this.#output;
-    const { name, value, expiresAtMs } = member;
-    if (this.#stream) this.#stream.add(output, member);
-    else if (this.#code === TYPES.list) output.string(value);
-    else if (this.#code === TYPES.set) output.string(name);
-    else if (this.#code === TYPES.zset) output.string(name).double(fromSortable(value));
-    else if (this.#code === TYPES.timedHashValkey) {
-      output
-        .string(name)
-        .string(value)
-        .time(expiresAtMs ?? -1);
-    } else if (this.#code === TYPES.timedHash) {
-      output.length(timeOf(member)).string(name).string(value);
-    } else {
-      invariant(expiresAtMs === undefined, "the shape of a hash tells of its fields' TTLs");
-      output.string(name).string(value);
-    }
+  #startCollection(record: MembersRecord, shape: CollectionShape): void {
+    const { dialect, loadedVersion } = this.#options;
+    const collection = new CollectionWriter(record.type, shape, { dialect, loadedVersion });
+    this.#require(collection.version);
+    collection.start(this.#startKey(record, collection.code), record.members);
+    this.#collection = collection;
+    this.#missing = shape.size;
   }
 
   #require(version: number): void {
@@ -196,8 +157,4 @@ export class RdbWriter {
     this.#writtenBytes += bytes.length;
     this.#options.write(bytes);
   }
-}
-
-function hasTtl({ expiresAtMs }: CollectionMember): boolean {
-  return expiresAtMs !== undefined;
 }

@@ -15,7 +15,7 @@ import { weightOf } from "#core/entries/formats/packed-entry.ts";
 import { hasMetadata } from "#core/entries/formats/value.ts";
 import { isInternal, isLibraryKey } from "#core/entries/keys/internal-keys.ts";
 import { Replica } from "#core/entries/replica.ts";
-import type { CollectionShape } from "../../redis-files/rdb/write.ts";
+import type { CollectionShape } from "../../redis-files/rdb/write-collection.ts";
 import type { RedisRecord, UnsupportedRecord } from "../../redis-files/records.ts";
 import { storedRecords } from "../../redis-files/stored-records.ts";
 

@@ -13,6 +13,7 @@ import { LISTS } from "../collections/lists.ts";
 import { SETS } from "../collections/sets.ts";
 import { SORTS } from "../collections/sort.ts";
 import { GEO } from "../geo/geo.ts";
+import { DUMPS } from "../keys/dump.ts";
 import { EXPIRY } from "../keys/expiry.ts";
 import { FLUSHES } from "../keys/flush.ts";
 import { KEYS, MEMORY } from "../keys/keys.ts";
@@ -80,6 +81,7 @@ export const CATALOG: Commands = {
   ...STREAM_PENDING,
   ...STREAM_INFO,
   ...KEYS,
+  ...DUMPS,
   ...SCRIPTS,
   ...FUNCTIONS,
   ...REPLICATION,

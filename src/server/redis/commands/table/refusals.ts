@@ -6,8 +6,7 @@ const ADVICE: Readonly<Record<string, string>> = {
     "Only `kvnode redis-server` on a single node saves an RDB file; use `kvnode backup` otherwise.",
   bgrewriteaof:
     "Only `kvnode redis-server` on a single node has an AOF; use `kvnode backup` otherwise.",
-  "dump restore restore-asking migrate":
-    "Use COPY or MOVE within kvnode, and `kvnode import` or `kvnode export` between servers.",
+  migrate: "Copy a key to another server with DUMP and RESTORE, or all keys with `kvnode export`.",
   "function|dump function|restore":
     "Copy libraries with FUNCTION LIST WITHCODE and FUNCTION LOAD, or with `kvnode import`.",
   swapdb: "Replace keys with RENAME or MOVE, or let the clients SELECT the other database.",

@@ -1,0 +1,86 @@
+/** Writes the value of one collection, for a file or for DUMP. */
+import { type CollectionType, hasIds } from "#base/collection-types.ts";
+import { invariant } from "#base/invariant.ts";
+import type { CollectionMember } from "#core/entries/collections/member-entry.ts";
+import { fromSortable } from "#core/entries/collections/sortable.ts";
+import type { LoadedHistory } from "#core/entries/collections/stream-history.ts";
+import type { Origin } from "../records.ts";
+import { TYPES, VERSIONS } from "./format.ts";
+import type { Output } from "./output.ts";
+import { isEntry, StreamWriter } from "./write-stream.ts";
+import { timeOf } from "./write-timed-hash.ts";
+
+/** What the format states before a collection's members. */
+export interface CollectionShape {
+  /** The members of all parts. A stream's group records don't count. */
+  readonly size: number;
+  /** Whether any field of a hash has a TTL. */
+  readonly hasFieldTtls?: boolean | undefined;
+}
+
+export function shapeOf(type: CollectionType, members: readonly CollectionMember[]) {
+  return {
+    size: hasIds(type) ? members.filter(isEntry).length : members.length,
+    hasFieldTtls: members.some(({ expiresAtMs }) => expiresAtMs !== undefined),
+  };
+}
+
+export class CollectionWriter {
+  /** Its type in the format. The caller writes it, because a file has the key after it. */
+  readonly code: number;
+  /** The lowest version that has this type. */
+  readonly version: number;
+  readonly #isStream: boolean;
+  readonly #size: number;
+  readonly #serverVersion: number;
+  #stream: StreamWriter | undefined;
+
+  constructor(type: CollectionType, shape: CollectionShape, { dialect, loadedVersion }: Origin) {
+    this.#isStream = hasIds(type);
+    this.#size = shape.size;
+    this.#serverVersion = loadedVersion ?? VERSIONS.fieldTtls[dialect];
+    if (type === "stream") {
+      const hasCounters = this.#serverVersion >= VERSIONS.libraries;
+      this.code = hasCounters ? TYPES.stream2 : TYPES.stream1;
+      this.version = hasCounters ? VERSIONS.libraries : VERSIONS.streams;
+    } else if (type === "hash" && shape.hasFieldTtls) {
+      this.code = dialect === "valkey" ? TYPES.timedHashValkey : TYPES.timedHash;
+      this.version = VERSIONS.fieldTtls[dialect];
+    } else {
+      this.code = TYPES[type];
+      this.version = type === "zset" ? VERSIONS.binaryScores : VERSIONS.dump;
+    }
+  }
+
+  /** The members of `firstPart` must still be added. */
+  start(output: Output, firstPart: readonly CollectionMember[]): void {
+    // The fields' times count from this one, which need not be the earliest of them.
+    if (this.code === TYPES.timedHash) output.time(1);
+    const start = { size: this.#size, firstPart, serverVersion: this.#serverVersion };
+    if (this.#isStream) this.#stream = new StreamWriter(output, start);
+    else output.length(this.#size);
+  }
+
+  add(output: Output, member: CollectionMember): void {
+    const { name, value, expiresAtMs } = member;
+    if (this.#stream) this.#stream.add(output, member);
+    else if (this.code === TYPES.list) output.string(value);
+    else if (this.code === TYPES.set) output.string(name);
+    else if (this.code === TYPES.zset) output.string(name).double(fromSortable(value));
+    else if (this.code === TYPES.timedHashValkey) {
+      output
+        .string(name)
+        .string(value)
+        .time(expiresAtMs ?? -1);
+    } else if (this.code === TYPES.timedHash) {
+      output.length(timeOf(member)).string(name).string(value);
+    } else {
+      invariant(expiresAtMs === undefined, "the shape of a hash tells of its fields' TTLs");
+      output.string(name).string(value);
+    }
+  }
+
+  end(output: Output, history: LoadedHistory | undefined): void {
+    this.#stream?.end(output, history);
+  }
+}
