@@ -148,6 +148,7 @@ export const EXTENDED = [
   "test/redis/collections/searches.test.ts",
   "test/redis/collections/transfer.test.ts",
   "test/redis/drop-in/users.test.ts",
+  "test/redis/dump/exchange.test.ts",
   "test/redis/file-transfer.test.ts",
   "test/redis/files/aof.test.ts",
   "test/redis/files/faults.test.ts",

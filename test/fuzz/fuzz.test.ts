@@ -13,6 +13,7 @@ const SHORT = {
   frames: 6_000,
   settings: 500,
   files: 500,
+  payloads: 500,
   minutes: 4 / 60,
   laps: 1,
   shrinkMsMax: 15_000,

@@ -45,7 +45,7 @@ function createProgress() {
 }
 
 function describe(result: FuzzResult, options: FuzzOptions, seconds: number): string {
-  const { requests, frames, settings, files, outcomes, memory, failures } = result;
+  const { requests, frames, settings, files, payloads, outcomes, memory, failures } = result;
   const counts = [...outcomes].sort(([one], [other]) => (one < other ? -1 : 1));
   const answers = counts.map(([outcome, count]) => `  ${outcome}: ${count}`);
   const trends = memory.map(
@@ -58,8 +58,8 @@ function describe(result: FuzzResult, options: FuzzOptions, seconds: number): st
   );
   const fives = outcomes.get("500") ?? 0;
   const verdict =
-    `${requests} requests, ${frames} frames, ${settings} settings and ${files} RDB files ` +
-    `in ${seconds.toFixed(0)} s: ` +
+    `${requests} requests, ${frames} frames, ${settings} settings, ${files} RDB files ` +
+    `and ${payloads} payloads in ${seconds.toFixed(0)} s: ` +
     `${failures.length} findings, ${fives} answers with 500 (--seed ${options.seed})`;
   return [
     ...["Responses and link outcomes:", ...answers],

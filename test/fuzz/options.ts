@@ -9,6 +9,8 @@ export interface FuzzOptions {
   readonly settings: number;
   /** How many damaged RDB files to read. */
   readonly files: number;
+  /** How many damaged payloads to pass to RESTORE. */
+  readonly payloads: number;
   readonly seed: number;
   readonly minutes: number;
 }
@@ -18,13 +20,14 @@ export function readOptions(args: readonly string[]): FuzzOptions | undefined {
   const command = new Command("bun run fuzz")
     .description(
       "Sends invalid input to real nodes: requests, frames at both ends of a link, " +
-        "settings and RDB files. On a finding, it prints the seed and the shrunk case and exits " +
-        "with 1.",
+        "settings, RDB files and RESTORE payloads. On a finding, it prints the seed and the " +
+        "shrunk case and exits with 1.",
     )
     .option("--requests <count>", "requests to send", integerBetween(0, 1e8), 50_000)
     .option("--frames <count>", "frames to send", integerBetween(0, 1e8), 50_000)
     .option("--settings <count>", "settings to read", integerBetween(0, 1e8), 50_000)
     .option("--files <count>", "RDB files to read", integerBetween(0, 1e8), 50_000)
+    .option("--payloads <count>", "payloads to restore", integerBetween(0, 1e8), 50_000)
     .option("--seed <number>", "the random seed", integerBetween(0, 2 ** 31 - 1), randomSeed())
     .option(
       "--minutes <count>",

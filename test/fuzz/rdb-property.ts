@@ -7,9 +7,15 @@ const FILES = SAMPLES.map((name) => withoutChecksum(sampleFile(name)));
 /** Lengths of gigabytes and more, and a compressed string that claims them. */
 const CLAIMS = ["80ffffffff", "807fffffff", "81ffffffffffffffff", "c301807fffffff00", "f0ffffff7f"];
 
-const arbitraryEdit = fc.record({
-  at: fc.noBias(fc.nat(Math.max(...FILES.map(({ length }) => length)))),
+interface Edit {
+  readonly at: number;
   /** By default, as many as are inserted. */
+  readonly removed: number | undefined;
+  readonly inserted: Uint8Array;
+}
+
+const arbitraryEdit = fc.record<Edit>({
+  at: fc.noBias(fc.nat(Math.max(...FILES.map(({ length }) => length)))),
   removed: fc.constantFrom(undefined, 0, 1, 4, 16),
   inserted: fc.oneof(
     fc.uint8Array({ maxLength: 4 }),
@@ -19,12 +25,16 @@ const arbitraryEdit = fc.record({
   ),
 });
 
+export const arbitraryEdits = fc.array(arbitraryEdit, { minLength: 1, maxLength: 3 });
+
+export function edited(sample: Buffer, edits: readonly Edit[]): Buffer {
+  return edits.reduce((bytes, { at, removed, inserted }) => {
+    const start = at % Math.max(1, bytes.length);
+    const end = start + (removed ?? inserted.length);
+    return Buffer.concat([bytes.subarray(0, start), inserted, bytes.subarray(end)]);
+  }, sample);
+}
+
 export const arbitraryRdb = fc
-  .tuple(fc.constantFrom(...FILES), fc.array(arbitraryEdit, { minLength: 1, maxLength: 3 }))
-  .map(([sample, edits]) =>
-    edits.reduce((file, { at, removed, inserted }) => {
-      const start = at % file.length;
-      const end = start + (removed ?? inserted.length);
-      return Buffer.concat([file.subarray(0, start), inserted, file.subarray(end)]);
-    }, sample),
-  );
+  .tuple(fc.constantFrom(...FILES), arbitraryEdits)
+  .map(([sample, edits]) => edited(sample, edits));

@@ -9,6 +9,7 @@ import { type Campaign, type Failure, runCampaign, Tally } from "./campaign.ts";
 import { hostileFollowers, insiders, strangers } from "./frame-campaign.ts";
 import { hasGrown, MemoryRecord, type MemoryTrend } from "./memory-trend.ts";
 import type { FuzzOptions } from "./options.ts";
+import { arbitraryPayload, tryRestore } from "./payload-property.ts";
 import { arbitraryRdb } from "./rdb-property.ts";
 import { requests } from "./request-campaign.ts";
 import { arbitrarySettings, refusalOf } from "./settings-property.ts";
@@ -26,6 +27,7 @@ export interface FuzzResult {
   readonly frames: number;
   readonly settings: number;
   readonly files: number;
+  readonly payloads: number;
   readonly outcomes: ReadonlyMap<string, number>;
   readonly memory: readonly MemoryTrend[];
 }
@@ -63,6 +65,7 @@ class FuzzRun {
   #campaign = "";
   #settings = 0;
   #files = 0;
+  #payloads = 0;
 
   constructor(options: RunOptions, events: FuzzEvents) {
     this.#options = options;
@@ -72,6 +75,7 @@ class FuzzRun {
   async toEnd(): Promise<FuzzResult> {
     this.#readSettings();
     this.#readFiles();
+    this.#restorePayloads();
     const arena = await Arena.start();
     this.#deadlineMs = performance.now() + this.#options.minutes * 60_000;
     try {
@@ -159,6 +163,15 @@ class FuzzRun {
     this.#check(property, this.#options.files);
   }
 
+  #restorePayloads(): void {
+    this.#campaign = "RESTORE payloads";
+    const property = fc.property(arbitraryPayload, (payload) => {
+      this.#payloads += 1;
+      this.#tally.ended(`payload ${tryRestore(payload)}`);
+    });
+    this.#check(property, this.#options.payloads);
+  }
+
   /** For a campaign that needs no nodes. */
   #check<Case>(property: fc.IProperty<Case>, numRuns: number): void {
     const { seed } = this.#options;
@@ -195,6 +208,7 @@ class FuzzRun {
       frames: this.#tally.frames,
       settings: this.#settings,
       files: this.#files,
+      payloads: this.#payloads,
       outcomes: this.#tally.outcomes,
       memory,
     };

@@ -1,7 +1,8 @@
 /** One rolling upgrade under load, with a downgrade on the way and another that comes too late. */
 import { expect } from "bun:test";
 import { FEATURE_LEVEL_MAX } from "#core/contracts/protocol/protocol.ts";
-import { Wire } from "../redis/wire.ts";
+import { bulk, OK, Wire } from "../redis/wire.ts";
+import { sealed } from "../support/data/dump-payloads.ts";
 import { call } from "../support/http/call.ts";
 import { untilStatus } from "../support/http/until-answer.ts";
 import { KVNODE_COMMAND } from "../support/processes/kvnode-process.ts";
@@ -117,6 +118,7 @@ export class RollingUpgrade {
       }),
     );
     await this.#useScript();
+    await this.#useDumps();
     await Promise.all(this.#writers.map((writer) => writer.more(WRITES_PER_STEP)));
     await this.#pause(() => this.#untilEqual());
   }
@@ -127,6 +129,30 @@ export class RollingUpgrade {
       using wire = new Wire(redisPort);
       this.#sha ??= (await wire.ask(["SCRIPT", "LOAD", "return 7"])).split("\r\n")[1];
       expect(await wire.ask(`EVALSHA ${this.#sha} 1 key`)).toBe(":7\r\n");
+    }
+  }
+
+  /** While a node is old, every node refuses them as unknown, and their MULTI applies nothing. */
+  async #useDumps(): Promise<void> {
+    const isUpgraded = this.#upgraded.size === this.#fleet.places.length;
+    const payload = sealed("\x00\x01v", 6);
+    for (const { id, redisPort } of this.#nodes) {
+      using wire = new Wire(redisPort);
+      const key = `restored-${id}`;
+      const restore = ["RESTORE", key, "0", payload, "REPLACE"];
+      if (isUpgraded) {
+        expect(await wire.ask(restore)).toBe(OK);
+        expect(await wire.ask(`DUMP ${key}`)).toBe(bulk(payload));
+        continue;
+      }
+      for (const line of [restore, ["DUMP", key]]) {
+        expect(await wire.ask(line)).toStartWith(`-ERR unknown command '${line[0]}'`);
+        const replies = await wire.pipelined(["MULTI", `SET ${key} 1`, line, "EXEC"]);
+        expect(replies.at(-1)).toStartWith("-EXECABORT");
+        const script = ["EVAL", "return redis.call(unpack(ARGV))", "1", key, ...line];
+        expect(await wire.ask(script)).toMatch(/^-ERR unknown (Redis )?command/i);
+      }
+      expect(await wire.ask(`EXISTS ${key}`)).toBe(":0\r\n");
     }
   }
 
