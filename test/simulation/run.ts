@@ -17,6 +17,7 @@ import { drawParameters } from "./draw-parameters.ts";
 import { drawFirstStart, interruptFirstStart } from "./faults/first-start.ts";
 import { GroupFaults } from "./faults/group-faults.ts";
 import { FirstStartVictims } from "./faults/group-victims.ts";
+import { FlushClients } from "./flush-clients.ts";
 import { playFlappingLink } from "./forwarded/flapping.ts";
 import { FreshReads } from "./fresh-reads.ts";
 import { FullMemory } from "./full-memory.ts";
@@ -97,6 +98,7 @@ function simulate({ world, clients, hotKeys, faults }: Parts): number {
   const freshReads = new FreshReads(world);
   const collections = new CollectionClients(world);
   const fullMemory = new FullMemory(world);
+  const flushes = new FlushClients(world, 1, (process) => process);
   const functions = new FunctionClients(world, 1, (process) => process);
   const connected = connectToGroup(world);
   startMembers(world, clients);
@@ -121,6 +123,7 @@ function simulate({ world, clients, hotKeys, faults }: Parts): number {
   connected.start();
   fullMemory.start();
   functions.start();
+  flushes.start();
   faults.start();
   world.runUntil(() => false, parameters.faultsMs);
   clients.stop();
@@ -131,6 +134,7 @@ function simulate({ world, clients, hotKeys, faults }: Parts): number {
   world.forwarded.stop();
   connected.stop();
   functions.stop();
+  flushes.stop();
   const stopReviving = faults.heal();
   world.bulk.heal();
   fullMemory.stop();
@@ -165,6 +169,7 @@ function simulate({ world, clients, hotKeys, faults }: Parts): number {
   const values = recovery.readAll();
   fullMemory.conclude();
   functions.conclude();
+  flushes.conclude();
   world.forwarded.conclude();
   const undecided = transactions.conclude() + hotKeys.conclude() + collections.conclude();
   evictRecords(world);

@@ -20,6 +20,7 @@ import { proposeBeforeRecord, proposeFirstChunk } from "./bug-effects.ts";
 import type { ByKey } from "./by-key.ts";
 import type { Cleanup } from "./collections/cleanup.ts";
 import { PendingMembers } from "./collections/pending-members.ts";
+import type { FlushSweep } from "./flush/sweep.ts";
 import type { KeyEvents, RequestEvents } from "./key-events.ts";
 import type { KeyQueues } from "./key-queues.ts";
 import { type MemoryGuard, SMALL_WRITE_BYTES } from "./memory-guard.ts";
@@ -57,6 +58,7 @@ export interface BatchParts {
   readonly queues: KeyQueues;
   readonly interpreter: Interpreter;
   readonly cleanup: Cleanup;
+  readonly sweep: FlushSweep;
   readonly waiters: Waiters;
   readonly receipts: Receipts;
   readonly events: KeyEvents;
@@ -82,6 +84,7 @@ export class Batch implements Waiter, KeyFilter, OpenBatch {
   #running: Request | undefined;
   #ownKeys: ReadonlySet<string> | undefined;
   #needsClock = false;
+  #hasFlushMark = false;
   /** Whether all of its writers are plain, so that the group may have no metadata entry. */
   #isPlain = true;
   /** The work done so far. It is infinite once a request has learned the batch's version. */
@@ -114,7 +117,7 @@ export class Batch implements Waiter, KeyFilter, OpenBatch {
    */
   accepts(request: Request): boolean {
     if (this.#writes === undefined) return true;
-    if (this.#bytes > BYTES_MAX || !request.mayJoin) return false;
+    if (this.#bytes > BYTES_MAX || this.#hasFlushMark || !request.mayJoin) return false;
     const writes = this.#writes;
     // Only the metadata entry makes an election keep two keys under one version.
     if (this.#isPlain && request.isPlain() && !request.keys().every((key) => writes.get(key))) {
@@ -262,6 +265,7 @@ export class Batch implements Waiter, KeyFilter, OpenBatch {
     if (INJECTED_BUG === "record-apart") proposeBeforeRecord(items, this.#leader);
     if (INJECTED_BUG === "chunk-apart") proposeFirstChunk(items, this.#leader);
     this.#sequence = this.#leader.propose(items, this);
+    if (this.#hasFlushMark) this.#parts.sweep.begin();
     this.#traces?.forEach((trace, key) => {
       trace.sequence = this.#sequence;
       this.#parts.traced.set(key, this.#sequence);
@@ -308,6 +312,7 @@ export class Batch implements Waiter, KeyFilter, OpenBatch {
       this.#needsClock ||= !this.#parts.clock.isCommitted(view.clockMs);
     }
     this.#evictBytes += evictBytes;
+    this.#hasFlushMark = view.hasFlushMark;
     this.#pending?.endRequest(true);
     this.#parts.waiters.written(view.writes.items);
     this.#parts.events.written(view.writes, view.events);

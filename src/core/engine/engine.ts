@@ -17,6 +17,7 @@ import type {
   TransactionAnswer,
 } from "../contracts/requests/transaction.ts";
 import type { Wait, Waiting } from "../contracts/requests/wait.ts";
+import { FLUSH_KEY } from "../entries/flush-marks.ts";
 import type { Entry } from "../entries/formats/entry.ts";
 import { type ReadEntry, readAt } from "../entries/formats/reading.ts";
 import { addOrReject, Batch, type BatchParts } from "./batch.ts";
@@ -24,6 +25,7 @@ import { Waiters } from "./blocking/waiters.ts";
 import { Cleanup } from "./collections/cleanup.ts";
 import { Eviction } from "./eviction.ts";
 import { Expiry } from "./expiry.ts";
+import { FlushSweep } from "./flush/sweep.ts";
 import { KeyEvents } from "./key-events.ts";
 import { KeyQueues, type Ticket } from "./key-queues.ts";
 import { MemoryGuard } from "./memory-guard.ts";
@@ -72,6 +74,7 @@ class LeaderEngine implements Engine {
       queues,
       interpreter,
       cleanup: new Cleanup(leader),
+      sweep: new FlushSweep(leader, waiters),
       waiters,
       receipts,
       events,
@@ -122,6 +125,10 @@ class LeaderEngine implements Engine {
     timing?.startQuorum(leader);
     try {
       entry = await leader.readCommitted(key);
+      if (leader.replica.flushMarks?.hides(entry)) {
+        if (this.#parts.sweep.isMarkUncommitted) await leader.readCommitted(FLUSH_KEY);
+        return undefined;
+      }
     } finally {
       timing?.stop(leader.monotonicMs());
     }
@@ -134,6 +141,7 @@ class LeaderEngine implements Engine {
     this.#parts.events.committed();
     this.#expiry.committed();
     this.#parts.cleanup.committed();
+    this.#parts.sweep.wake();
     if (this.#blocked.length + this.#parts.waiters.ready.size > 0) this.#advance();
     this.#parts.guard.retry();
   }
@@ -142,6 +150,7 @@ class LeaderEngine implements Engine {
     this.#parts.receipts.release();
     this.#expiry.tick();
     this.#parts.cleanup.tick();
+    this.#parts.sweep.wake();
     // The request for which a key is held may have timed out.
     if (this.#parts.waiters.ready.size > 0) this.#advance();
     this.#parts.guard.retry();
@@ -161,6 +170,7 @@ class LeaderEngine implements Engine {
     this.#parts.interpreter.ended?.();
     this.#parts.events.end();
     this.#parts.cleanup.stop();
+    this.#parts.sweep.stop();
     this.#blocked = [];
     this.#serving.stop();
     this.#parts.waiters.end(error);
@@ -201,7 +211,7 @@ class LeaderEngine implements Engine {
 
   #isReady(request: Request, batch: Batch): boolean {
     const { expensive } = request;
-    if (this.#standstill.isOn) return false;
+    if (this.#standstill.isOn || this.#parts.sweep.isMarkUncommitted) return false;
     if (this.#paused.size > 0 && this.#paused.has(request)) return false;
     // This comes first, because checking very many keys would use up every slice that it is given.
     if (expensive && this.#parts.interpreter.admits?.(expensive, this.#advance) === false) {

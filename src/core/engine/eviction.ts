@@ -66,8 +66,8 @@ export class Eviction implements Evictor {
       if ((freed >= bytes && isAhead) || keyUnits > KEY_UNITS_MAX) break;
     }
     if (tombstones.length > 0) {
+      this.#events.removing("e evicted", tombstones, 1);
       leader.propose(tombstones, undefined);
-      this.#events.removed("e evicted", tombstones);
       this.#waiters.written(tombstones);
       leader.memory.evicted(tombstones.length);
     }

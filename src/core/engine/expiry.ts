@@ -92,9 +92,9 @@ export class Expiry {
     const due = (count: number) => leader.replica.expiredKeys(leader.clockMs(), count);
     const tombstones = soonest(due, this.#isFree, limit).map(tombstoneOf);
     if (tombstones.length === 0) return 0;
+    events.removing("x expired", tombstones, tombstones.length);
     for (const tombstone of tombstones) leader.propose([tombstone], undefined);
     leader.memory.expired(tombstones.length);
-    events.removed("x expired", tombstones);
     waiters.written(tombstones);
     this.#keepSweeping();
     return tombstones.length;

@@ -142,11 +142,15 @@ export class KeyEvents {
     if (flags !== undefined) this.#use(flags);
   }
 
-  /** Adds an event for each of the tombstones that were just proposed. */
-  removed(type: EventType, tombstones: readonly Write[]): void {
+  /** Adds an event for each of the tombstones that the next `batches` proposals will have. */
+  removing(type: EventType, tombstones: readonly Write[], batches: number): void {
     const events = this.begin();
-    if (events) for (const { key } of tombstones) events.add(type, key);
-    this.#hold(events, this.#leader.sequence);
+    if (events === undefined) return;
+    const { replica, sequence } = this.#leader;
+    for (const { key } of tombstones) {
+      if (!replica.flushMarks?.hides(replica.outline(key))) events.add(type, key);
+    }
+    this.#hold(events, sequence + batches);
   }
 
   /** Batches commit in any order, so the watermark keeps their events in the order of writes. */

@@ -59,10 +59,28 @@ export class KeyListing {
     yield* order.slice(start, first);
   }
 
-  count(prefix: string): number {
+  /** How many keys `from` yields. A reply must use `count` instead. */
+  size(prefix: string): number {
     const order = this.#orderOf(prefix);
-    for (const key of this.#uncommitted ?? []) if (covers(prefix, key)) this.reveal(key);
     return order.rank(prefix + PAST_ALL_KEYS) - order.rank(prefix);
+  }
+
+  /** See KeyRanks.bytesWith. It ignores the writes of the batch. */
+  storedBytes(prefix: string) {
+    return this.#source.replica.ranks(rootOf(prefix)).bytesWith(prefix);
+  }
+
+  count(prefix: string): number {
+    let count = this.size(prefix);
+    for (const key of this.#uncommitted ?? []) if (covers(prefix, key)) this.reveal(key);
+    const { replica } = this.#source;
+    const { flushMarks } = replica;
+    if (flushMarks === undefined) return count;
+    for (const entry of replica.walk({ prefix, after: null, values: false })) {
+      madeProgress();
+      if (flushMarks.hides(entry) && this.#view.written(entry.key) === undefined) count -= 1;
+    }
+    return count;
   }
 
   /** Must be called for a listed key before the reply depends on it. */

@@ -59,7 +59,7 @@ export class MemoryGuard {
   admit(request: Request, view: View, earlier: ByKey<Write> | undefined): number {
     const { memory } = this.#leader;
     const evicts = memory.eviction !== "none";
-    if (!evicts && !memory.tight) return 0;
+    if ((!evicts && !memory.tight) || view.hasFlushMark) return 0;
     const growth = growthOf(view.writes.items, this.#leader, earlier);
     const bytes = growth.dataBytes + growth.recordBytes;
     const mayCross = evicts && !memory.full && bytes > SMALL_WRITE_BYTES;

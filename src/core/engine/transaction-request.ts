@@ -52,6 +52,7 @@ export class TransactionRequest implements Request {
   /** The undeclared keys that it has queued for since an earlier run. */
   #discovered = NO_KEYS;
   #results = NO_RESULTS;
+  #effects: View["effects"];
   /** Whether it wrote a key that clients can see. */
   #wrote = false;
   /** Set if it was already applied. */
@@ -169,6 +170,7 @@ export class TransactionRequest implements Request {
     if (collection) throw wrongType(collection.key);
     completeRenewals(results, this.#transaction, view);
     this.#results = results;
+    this.#effects = view.effects;
     this.#wrote = view.writes.items.length > 0;
     if (once !== undefined) remember({ once, ...this.#toRecord(view) }, view, leader);
     if (INJECTED_BUG === "no-op-unrecorded" && !this.#wrote) return;
@@ -227,6 +229,7 @@ export class TransactionRequest implements Request {
 
   resolve(outcome: RequestOutcome): void {
     this.timing?.stop(this.#leader.monotonicMs());
+    if (this.#effects) for (const effect of this.#effects.values()) effect();
     const results = this.#results;
     const earlier = this.#earlier;
     assignVersion(results, earlier === undefined ? outcome.version : earlier.version);

@@ -7,12 +7,14 @@
 import { type KvError, refusal } from "#base/errors.ts";
 import { madeProgress } from "#base/progress.ts";
 import { type TextBytes, utf8Length } from "#base/utf8.ts";
+import { INJECTED_BUG } from "../contracts/injected-bug.ts";
 import type { ReadSource } from "../contracts/interfaces/proposer.ts";
 import { checkWritable } from "../contracts/requests/keys.ts";
 import type { Operation, RedisCall, TimeToLive } from "../contracts/requests/operations.ts";
 import { TTL_MS_MAX } from "../contracts/requests/transaction.ts";
 import { chunkSize } from "../entries/collections/member-chunks.ts";
 import type { CollectionMember } from "../entries/collections/member-entry.ts";
+import { FLUSH_KEY, FlushMarks } from "../entries/flush-marks.ts";
 import { type BodyBytes, valueBytesIn } from "../entries/formats/body.ts";
 import { CHUNK_BYTES, type ChunkSource, withChunksJoined } from "../entries/formats/chunks.ts";
 import {
@@ -126,6 +128,10 @@ export class View {
   holdsAll = false;
   /** Set if the run lacks something from another node. It is discarded, and repeated after this. */
   fetching: Promise<void> | undefined;
+  /** See `onCommit`. */
+  effects: Map<string, () => void> | undefined;
+  /** Set by `markFlushed`. */
+  hasFlushMark = false;
   readonly #source: ReadSource;
   readonly #batch: OpenBatch;
   readonly #earlier: ByKey<Write> | undefined;
@@ -228,6 +234,12 @@ export class View {
     if (this.client !== undefined) this.#source.observer?.read(key, this.client);
   }
 
+  /** Calls `effect` if this run succeeds, once for each name. A run may be discarded. */
+  onCommit(name: string, effect: () => void): void {
+    this.effects ??= new Map();
+    this.effects.set(name, effect);
+  }
+
   /** Makes the collections under these keys appear not to exist. */
   hide(keys: readonly string[]): void {
     this.#hidden = new Set(keys);
@@ -294,21 +306,27 @@ export class View {
   }
 
   delete(key: string): void {
-    this.checked.check(key);
-    this.#delete(key);
+    this.work.wrote("keys", this.#write({ key, value: undefined }), key.length);
   }
 
   /**
    * Deletes the client keys with this prefix. It overwrites uncommitted entries instead of waiting
    * for them, which would never end while other clients keep creating keys. `found` gets the keys
-   * that existed.
+   * that existed. As in Redis, there are no keyspace events.
    */
   deleteAll(prefix: string, found?: (key: string) => void): void {
     this.#source.observer?.flushes(prefix);
     for (const key of this.listing.from(prefix)) {
       if (found !== undefined && this.live(this.#outline(key, true))) found(key);
-      this.#delete(key);
+      this.work.wrote("keys", this.#store({ key, value: undefined }), key.length);
     }
+  }
+
+  /** Like `deleteAll`, but it only hides the keys, from the next request on; see flush/. */
+  markFlushed(prefixes: readonly string[]): void {
+    for (const prefix of prefixes) this.#source.observer?.flushes(prefix);
+    this.put(FLUSH_KEY, { value: FlushMarks.format(prefixes, this.#source.replica.flushMarks) });
+    this.hasFlushMark = true;
   }
 
   // The following methods are for the classes in types/.
@@ -450,26 +468,25 @@ export class View {
     return this.#undeclared;
   }
 
-  #delete(key: string): void {
-    this.work.wrote("keys", this.#store({ key, value: undefined }), key.length);
-  }
-
   #write(write: Write): boolean {
     this.checked.check(write.key);
+    checkWritable(write.key);
+    if (this.events !== undefined) this.#noteChange(write.key, this.events);
     return this.#store(write);
   }
 
   #store(write: Write): boolean {
-    checkWritable(write.key);
     this.#drafts?.delete(write.key);
-    if (this.events !== undefined) this.#noteChange(write.key, this.events);
     this.#listing?.changed(write.key);
     return this.#writes.set(write);
   }
 
   #noteChange(key: string, events: RequestEvents): void {
     if (isInternal(key) || events.changed.has(key)) return;
-    const stored = this.#written(key) ?? this.#source.replica.outline(key);
+    const { replica } = this.#source;
+    const unflushed = (entry?: WalkedEntry) =>
+      replica.flushMarks?.hides(entry) ? undefined : entry;
+    const stored = this.#written(key) ?? unflushed(replica.outline(key));
     const before = this.live(stored);
     events.changed.set(key, before);
     // No sweep will find an expired key that is overwritten first.
@@ -488,6 +505,8 @@ export class View {
 
   #asRead(entry: WalkedEntry | undefined, isUse = true): WalkedEntry | undefined {
     if (entry === undefined || isHidden(entry, this.#source)) return undefined;
+    const { flushMarks } = this.#source.replica;
+    if (flushMarks?.hides(entry) && INJECTED_BUG !== "flush-unhidden") return undefined;
     const { key, value, type, valueBytes, expiresAtMs, epoch, sequence } = entry;
     if (expiresAtMs !== undefined) this.#source.downtime.checkExpiry(expiresAtMs);
     this.work.foundKey(key);

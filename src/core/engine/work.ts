@@ -45,6 +45,8 @@ const MEMORY = { perRead: 160, perMember: 1_024, perKey: 640, perWrittenByte: 3 
 export const LOOKUP_COST = 4;
 /** About the size of a member's key. */
 const MEMBER_KEY_BYTES = 48;
+/** The share of a limit that an estimate may use. */
+const SPARING = 0.8;
 /** Memory is checked after this many steps. */
 const STEPS = 256;
 /** Limits the digits that one request adds. `1e4000` is short to send but long to add. */
@@ -250,6 +252,14 @@ export class Work {
     const isReadable = 2 * (this.#touchedBytes + bytes) <= this.#touchedBytesMax;
     const writes = count + (MEMORY.perWrittenByte * bytes) / MEMORY.perMember;
     return isReadable && writes <= this.removalsLeft(1 / 2);
+  }
+
+  /** Whether this many keys, whose names have these bytes, may be deleted with room to spare. */
+  canDelete(count: number, bytes: number): boolean {
+    const memoryBytes = MEMORY.perKey * count + MEMORY.perWrittenByte * bytes;
+    const freeBytes = (this.#source.workBytesMax ?? Infinity) - this.#memoryBytes(0);
+    const frameBytes = this.writtenBytes + bytes + FRAMING_BYTES * count;
+    return memoryBytes <= SPARING * freeBytes && frameBytes <= SPARING * WRITTEN_BYTES_MAX;
   }
 
   #memoryBytes(furtherReads: number): number {

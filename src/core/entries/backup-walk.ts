@@ -2,6 +2,7 @@
 import { refusal } from "#base/errors.ts";
 import { idOfMember, isMemberKey } from "./collections/member-entry.ts";
 import { parseMetadata } from "./collections/metadata.ts";
+import { FLUSH_KEY, type FlushMarks } from "./flush-marks.ts";
 import { isChunkKey } from "./formats/chunks.ts";
 import { type Entry, toEntry } from "./formats/entry.ts";
 import { asInitial, type ReadEntry, readChange } from "./formats/reading.ts";
@@ -54,12 +55,16 @@ export function* walkForBackup(
       yield shown?.ttlMs === 0 ? undefined : shown && asInitial(shown);
       if (dropped.length > 0) for (const tombstone of takeDropped()) yield read(tombstone);
     }
-    for (;;) {
+    for (let flushed = 0; ; ) {
       const page = scan.next(position, Math.max(position, replica.newest));
       const entries = [...takeDropped(), ...page.entries];
-      if (entries.length === 0) break;
-      position = page.end;
-      for (const entry of entries) yield read(entry);
+      if (entries.length > 0) {
+        position = page.end;
+        for (const entry of entries) yield read(entry);
+      } else if (replica.flushMarks !== undefined && replica.sequenceOf(FLUSH_KEY) !== flushed) {
+        flushed = replica.sequenceOf(FLUSH_KEY);
+        yield* flushedKeys(replica, replica.flushMarks);
+      } else break;
     }
   } finally {
     removals.listeners.delete(keep);
@@ -67,6 +72,15 @@ export function* walkForBackup(
   }
   const watermark = wholeUpTo();
   if (watermark !== undefined) yield* repairsAbove(replica, watermark).map(read);
+}
+
+/** Yields a delete of each hidden key. Without a leader, no sweep would write those. */
+function* flushedKeys(replica: Replica, marks: FlushMarks): Generator<ReadEntry | undefined> {
+  for (const prefix of marks.prefixes) {
+    for (const entry of marks.masking(replica.walk({ prefix, after: null, values: false }))) {
+      yield entry.value === undefined ? entry : undefined;
+    }
+  }
 }
 
 function repairsAbove(replica: Replica, watermark: number): Entry[] {

@@ -43,6 +43,22 @@ export class KeyRanks {
     return this.#store.numberAt(this.#rankInIndex(rank));
   }
 
+  /** The sizes of the keys with this prefix, and of their values. Only for a database. */
+  bytesWith(prefix: string): { keyBytes: number; valueBytes: number } {
+    const { records } = this.#store;
+    let [keyBytes, dataBytes] = [0, 0];
+    for (
+      let rank = this.rank(prefix), end = this.rank(prefix + PAST_ALL_KEYS);
+      rank < end;
+      rank++
+    ) {
+      const number = this.numberAt(rank);
+      keyBytes += records.keyBytes(number);
+      dataBytes += records.dataBytes(number);
+    }
+    return { keyBytes, valueBytes: dataBytes - keyBytes };
+  }
+
   #rankInIndex(rank: number): number {
     const at = this.#start + rank;
     return at < this.#reservedStart ? at : at + this.#reserved;

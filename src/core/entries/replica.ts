@@ -13,6 +13,7 @@ import { invariant } from "#base/invariant.ts";
 import { madeProgress } from "#base/progress.ts";
 import { BulkLoad } from "./bulk-load.ts";
 import { EvictableKeys } from "./evictable-keys.ts";
+import type { FlushMarks } from "./flush-marks.ts";
 import type { BodyBytes } from "./formats/body.ts";
 import type { Entry, WalkedEntry } from "./formats/entry.ts";
 import type { ImageReader, ImageWriter } from "./formats/image.ts";
@@ -173,6 +174,11 @@ export class Replica {
   get internalKeys(): number {
     const { live, collections } = this.#data;
     return live.internal - collections.members;
+  }
+
+  /** Set during a large flush. Whoever reads keys for a client must leave out the hidden ones. */
+  get flushMarks(): FlushMarks | undefined {
+    return this.#data.live.flushMarks;
   }
 
   /** It is up to date until the next write. */

@@ -250,6 +250,10 @@ export class Service {
     return total;
   }
 
+  isFlushing(): boolean {
+    return this.#node.groups.values().some(({ reads }) => reads.flushMarks !== undefined);
+  }
+
   #atLeader<R, A>(
     partition: number,
     call: LeaderCall<R, A>,

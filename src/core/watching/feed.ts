@@ -20,6 +20,7 @@ import { INJECTED_BUG } from "../contracts/injected-bug.ts";
 import type { WatchOptions } from "../contracts/requests/watch.ts";
 import { idOfMember, isMemberKey } from "../entries/collections/member-entry.ts";
 import { parseMetadata } from "../entries/collections/metadata.ts";
+import { FLUSH_KEY } from "../entries/flush-marks.ts";
 import { isChunkKey, withChunksJoined } from "../entries/formats/chunks.ts";
 import type { Entry } from "../entries/formats/entry.ts";
 import type { ReadEntry } from "../entries/formats/reading.ts";
@@ -63,7 +64,7 @@ export class Feed implements WatchedFeed {
    */
   #knownFrom = 0;
   #started = false;
-  /** Set if a watcher is ahead of this node and is waiting for it to catch up. */
+  /** Set if a watcher is waiting for this node to commit more. */
   #awaited = false;
 
   constructor(source: FeedSource, scheduler: Scheduler) {
@@ -153,7 +154,9 @@ export class Feed implements WatchedFeed {
       return undefined;
     }
     const upTo = this.position;
-    if (position > upTo) {
+    // A backup ends when it is live, and must not have a part of a flush.
+    const awaitsSweep = dropped !== undefined && this.committedAt(FLUSH_KEY)?.value !== undefined;
+    if (position > upTo || (position === upTo && awaitsSweep)) {
       this.#awaited = true;
       return undefined;
     }
@@ -168,7 +171,7 @@ export class Feed implements WatchedFeed {
     const entries = [...page.entries, ...replaced, ...removed]
       .filter(({ key }) => isShown(prefix, key))
       .sort((one, other) => one.sequence - other.sequence);
-    return { entries, position: end, live: end === upTo };
+    return { entries, position: end, live: end === upTo && !awaitsSweep };
   }
 
   droppedAfter(position: number): Entry[] | undefined {

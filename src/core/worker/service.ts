@@ -29,6 +29,7 @@ export function createWorkerService(parts: TopologyParts & { readonly forward: F
     usagePage: (step) => usageOfLed(rangeParts, step),
     partitionOf: (key) => topology.partitionOf(key),
     countPartitions: () => topology.partitionsWith("").length,
+    partitionsWith: (prefix) => topology.partitionsWith(prefix),
     workersWith: (partition) => topology.workersWith(partition),
     assignments: () => [...parts.map.assignments.values()],
     status: () => workerStatusOf(parts),

@@ -162,7 +162,7 @@ async function startNode<S extends PeerSettings>(
   const peers = new Mesh({ ...served, network, clock, logger });
   closeLast(peers);
   const shared = { ...settings, logger, stalls, slowLog, version, redis: redisSetup(settings) };
-  const about = { settings, logger, stalls, ...factsOf(options) };
+  const about = { settings, logger, stalls, ...factsOf(options), ...extension?.redis };
   const { server, interpreter } = createCommands({ ...about, node, service: anyKey, peers });
   const paced = new PacedCalls(clock, settings.replicationTimeoutMs, server.budgets.calls);
   const callee = new Callee({ ...shared, service: here, node, clock, paced });

@@ -14,6 +14,7 @@ import { CollectionClients } from "../collections/clients.ts";
 import { playLastingFaults } from "../connected/lasting-faults.ts";
 import { pick } from "../draw.ts";
 import { drawFirstStart, interruptFirstStart } from "../faults/first-start.ts";
+import { FlushClients } from "../flush-clients.ts";
 import { playFlappingLink } from "../forwarded/flapping.ts";
 import { FunctionClients } from "../function-clients.ts";
 import { playLargeValue } from "../large-value.ts";
@@ -100,9 +101,11 @@ function simulate(parts: { world: ClusterWorld; clients: Clients; faults: Cluste
     converge: recover,
   });
   const collections = new CollectionClients(world);
+  const flushes = new FlushClients(world, parameters.partitions, ({ worker }) => worker);
   const functions = new FunctionClients(world, parameters.partitions, ({ worker }) => worker);
   clients.start();
   functions.start();
+  flushes.start();
   collections.start();
   world.forwarded.start();
   world.connected.start();
@@ -110,6 +113,7 @@ function simulate(parts: { world: ClusterWorld; clients: Clients; faults: Cluste
   world.runUntil(() => false, parameters.faultsMs);
   clients.stop();
   functions.stop();
+  flushes.stop();
   collections.stop();
   world.forwarded.stop();
   world.connected.stop();
@@ -145,6 +149,7 @@ function simulate(parts: { world: ClusterWorld; clients: Clients; faults: Cluste
   playWrongDirectory(world, recover);
   world.forwarded.conclude();
   functions.conclude();
+  flushes.conclude();
   const unjudged = collections.conclude();
   stopReviving();
   recovery.staysSettled();

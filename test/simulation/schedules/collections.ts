@@ -18,7 +18,7 @@ function push(stage: Stage, ...elements: string[]): void {
   stage.until("the push is acknowledged", stage.command(0, pushOf(...elements)));
 }
 
-function failOver(stage: Stage, to: number, follower: number): void {
+export function failOver(stage: Stage, to: number, follower: number): void {
   stage.kill(0);
   stage.promote(to);
   stage.until(`${to} leads`, () => stage.isFollowed(to, [follower]));

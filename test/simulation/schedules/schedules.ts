@@ -11,6 +11,7 @@ import * as collections from "./collections.ts";
 import { FLAPPING, lateProbe, lateRetry } from "./deadlines.ts";
 import * as elections from "./elections.ts";
 import * as files from "./files.ts";
+import * as flushes from "./flushes.ts";
 import * as forwarded from "./forwarded.ts";
 import * as gray from "./gray-failures.ts";
 import * as losses from "./losses.ts";
@@ -249,6 +250,9 @@ export const SCHEDULES = {
   "late-attempt": { finds: "release-deletes", needs: THREE, play: collections.lateAttempt },
   "field-lost": { finds: "fields-removed-early", needs: THREE, play: collections.fieldLost },
   "deletion-lost": { finds: "cleaned-early", needs: THREE, play: collections.deletionLost },
+  "written-in-sweep": { finds: "flush-unhidden", needs: THREE, play: flushes.writtenInSweep },
+  "mark-lost": { finds: "flush-uncommitted", needs: THREE, play: flushes.markLost },
+  "sweep-lost": { finds: "flush-ended-early", needs: THREE, play: flushes.sweepLost },
   "cleanup-overtakes": {
     finds: "read-with-gaps",
     needs: THREE,

@@ -8,6 +8,7 @@ import { runAtOnce } from "#base/scheduling/time-slice.ts";
 import type { DraftFile, Storage } from "#core/contracts/interfaces/storage.ts";
 import type { Build } from "#core/contracts/protocol/replica-state.ts";
 import { createEngine } from "#core/engine/engine.ts";
+import type { Interpreter } from "#core/engine/view.ts";
 import { Node } from "#core/replication/node/node.ts";
 import type { NodeSettings } from "#core/replication/options.ts";
 import { createMemoryStorage } from "#core/storage/memory.ts";
@@ -40,6 +41,8 @@ export interface MemoryClusterOptions {
 
 /** One slot of the group. The node in it can be restarted or replaced. */
 export class Member {
+  /** Without one, the node runs no Redis commands. */
+  interpreter: Interpreter | undefined;
   readonly settings: NodeSettings;
   /** How far its wall clock is ahead of the true time. It may be changed at any moment. */
   wallAheadMs = 0;
@@ -75,7 +78,7 @@ export class Member {
     const { clock, network, nextRandom, createStorage, createFile, logger } = this.#cluster;
     const settings = { ...this.settings, ...change };
     const node = new Node({
-      createEngine,
+      createEngine: (leader) => createEngine(leader, this.interpreter),
       settings,
       build: this.build,
       clock: withWallClock(clock, () => this.wallAheadMs),

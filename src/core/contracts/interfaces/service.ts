@@ -207,6 +207,8 @@ export interface KvService {
   counters?(): NodeCounters;
   /** Counts one database's share of the keys in `status`, whatever their number. */
   databaseStats(database: number): DatabaseStats;
+  /** Whether those counts include keys that a flush hides. */
+  isFlushing(): boolean;
   /** The backup format that this node's replicas need. */
   backupFormat(): number;
   /** How many keys and members there are. A worker estimates it from its own replicas. */
@@ -288,6 +290,8 @@ export interface PartitionedService {
   /** Throws `recovering` until the worker has joined a cluster. */
   partitionOf(key: string): number;
   countPartitions(): number;
+  /** Those that may have keys with this stored prefix. */
+  partitionsWith(prefix: string): readonly number[];
   /** Like KvService.entries, for the keys of all local replicas in key order. */
   keys(): Iterable<string | undefined>;
   /** Computes a local replica's digest in steps. Throws `not_member` if there is no replica. */

@@ -1,10 +1,12 @@
 /** Counts a replica's records that have a value, and indexes those with a TTL by expiry time. */
 
+import { FLUSH_KEY, FlushMarks } from "../flush-marks.ts";
 import type { ImageReader, ImageWriter } from "../formats/image.ts";
 import { ALL_DATABASES, type EvictionScope } from "../keys/databases.ts";
 import { ChunkedArray } from "../store/chunked-array.ts";
 import type { EntryStore } from "../store/entry-store.ts";
 import { ExpiryIndex } from "../store/expiry-index.ts";
+import { NO_RECORD } from "../store/places.ts";
 import { DatabaseCounts } from "./database-counts.ts";
 
 export class LiveKeys {
@@ -19,6 +21,8 @@ export class LiveKeys {
   readonly #positions = new ChunkedArray(Int32Array);
   #expiringKeys = 0;
   #internal = 0;
+  /** Null if FLUSH_KEY may have changed. Every read needs the marks, so they are kept. */
+  #flushMarks: FlushMarks | undefined | null = null;
 
   constructor(store: EntryStore) {
     this.#store = store;
@@ -27,6 +31,15 @@ export class LiveKeys {
   /** How many are internal, including the members of collections. */
   get internal(): number {
     return this.#internal;
+  }
+
+  get flushMarks(): FlushMarks | undefined {
+    if (this.#flushMarks === null) {
+      const number = this.#store.find(FLUSH_KEY);
+      const entry = number === NO_RECORD ? undefined : this.#store.records.entry(number);
+      this.#flushMarks = FlushMarks.of(entry);
+    }
+    return this.#flushMarks;
   }
 
   /** How many have a TTL, including internal ones. */
@@ -64,6 +77,7 @@ export class LiveKeys {
   *restore(from: ImageReader): Generator<undefined> {
     this.#expiringKeys = from.integer();
     this.#internal = from.integer();
+    this.#flushMarks = null;
     for (const part of [this.internalExpiries, this.fieldExpiries, this.#positions]) {
       yield* part.restore(from);
     }
@@ -77,7 +91,7 @@ export class LiveKeys {
 
   add(number: number, expiresAtMs: number | undefined): void {
     const database = this.#store.databaseOf(number);
-    if (database === undefined) this.#internal += 1;
+    if (database === undefined) this.#countInternal(number, 1);
     else this.countsOf(database).count(expiresAtMs, 1);
     const { records } = this.#store;
     const earliestMs = records.hasMetadata(number) ? records.earliestMs(number) : undefined;
@@ -96,7 +110,7 @@ export class LiveKeys {
     if (this.fieldExpiries.size > 0) this.fieldExpiries.remove(number);
     const database = this.#store.databaseOf(number);
     if (database === undefined) {
-      this.#internal -= 1;
+      this.#countInternal(number, -1);
       this.internalExpiries.remove(number);
       return;
     }
@@ -105,6 +119,12 @@ export class LiveKeys {
     if (expiresAtMs === undefined) return;
     this.#expiries[database]?.remove(number);
     this.#expiringKeys -= 1;
+  }
+
+  #countInternal(number: number, sign: 1 | -1): void {
+    this.#internal += sign;
+    // The length rules out nearly all other keys, without decoding them.
+    if (this.#store.records.keyBytes(number) === FLUSH_KEY.length) this.#flushMarks = null;
   }
 
   renumber(from: number, to: number): void {

@@ -1,5 +1,6 @@
 /** When a node writes Redis's files. Saves run one after another. */
 import type { Logger } from "#base/logging/log.ts";
+import { FLUSH_KEY } from "#core/entries/flush-marks.ts";
 import type { Write } from "#core/entries/formats/entry.ts";
 import { isInternal, isLibraryKey } from "#core/entries/keys/internal-keys.ts";
 import type { ExtensionParts } from "../../serving/extension.ts";
@@ -109,7 +110,7 @@ export class Saves {
   /** Members need no count, because every change of one also writes its key. */
   wrote(writes: readonly Write[]): void {
     for (const { key } of writes) {
-      if (isInternal(key) && !isLibraryKey(key)) continue;
+      if (isInternal(key) && !isLibraryKey(key) && key !== FLUSH_KEY) continue;
       this.#changes += 1;
       this.#parts.ledger.uncover();
     }

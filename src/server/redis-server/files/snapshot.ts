@@ -10,6 +10,7 @@ import {
   sortKeyOf,
 } from "#core/entries/collections/member-entry.ts";
 import { parseMetadata, TTL_MARK } from "#core/entries/collections/metadata.ts";
+import type { FlushMarks } from "#core/entries/flush-marks.ts";
 import type { Entry } from "#core/entries/formats/entry.ts";
 import { weightOf } from "#core/entries/formats/packed-entry.ts";
 import { hasMetadata } from "#core/entries/formats/value.ts";
@@ -31,6 +32,7 @@ export class Snapshot implements Disposable {
   readonly #kept = new Replica();
   readonly #listening: ReturnType<Replica["listen"]>;
   readonly #sequence: number;
+  readonly #flushMarks: FlushMarks | undefined;
   readonly #originMs: number;
   /** They wait here, because no store may be used while another is in the middle of a write. */
   #replaced: Entry[] = [];
@@ -44,6 +46,7 @@ export class Snapshot implements Disposable {
   constructor(replica: Replica, originMs: number) {
     this.#live = replica;
     this.#sequence = replica.newest;
+    this.#flushMarks = replica.flushMarks;
     this.#originMs = originMs;
     this.#listening = replica.listen({
       changed: (number, entry, how) => {
@@ -81,8 +84,9 @@ export class Snapshot implements Disposable {
     }
   }
 
-  #belongs({ value, sequence }: Entry): boolean {
-    return value !== undefined && sequence <= this.#sequence;
+  #belongs(entry: Entry): boolean {
+    const { value, sequence } = entry;
+    return value !== undefined && sequence <= this.#sequence && !this.#flushMarks?.hides(entry);
   }
 
   #recordsOf(entry: Entry): Iterable<Step> {

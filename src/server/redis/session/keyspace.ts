@@ -187,6 +187,17 @@ export class Keyspace {
     throw this.writes.failed(new KvError({ code: error.code, message, outcome: "indeterminate" }));
   }
 
+  /** Runs operations without keys at a partition's leader. Several may run in parallel. */
+  runIn(partition: number, operations: readonly Operation[]): Promise<TransactionAnswer> {
+    const transaction = { ...transactionOf(operations), partition };
+    return this.#inParallel(async (timing) => {
+      if (!operations.some(mayWrite)) return this.#readAtLeader(transaction, timing);
+      const answer = await this.#execute(transaction, timing);
+      if (answer.version !== null) this.#wrote(partition, answer.version, 0, answer.node);
+      return answer;
+    });
+  }
+
   /** Returns preconditions that hold as long as these keys are unchanged. */
   async watch(keys: readonly string[]): Promise<Condition[]> {
     if (keys.length === 0) return [];
@@ -245,7 +256,7 @@ export class Keyspace {
     return databaseService(this.service, database).deletePrefix(options);
   }
 
-  /** Makes later reads cover the writes of `deleteAll`, which reports no version. */
+  /** Makes later reads cover the writes of `deleteAll` or a sweep, which report no version. */
   async deletedAll(): Promise<void> {
     // A worker reads at the primaries.
     if (this.#parts.service.partitioned !== undefined) return;

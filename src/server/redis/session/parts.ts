@@ -42,6 +42,7 @@ export interface LeaderCommandParts {
   readonly holderCounts: HolderCounts;
   readonly stalls: ReadStalls;
   readonly clock: ProcessClock;
+  readonly logger: Logger;
   /** The executable's version. */
   readonly version: string;
   readonly port: number;
@@ -68,7 +69,6 @@ export interface LeaderCommandParts {
 export interface RedisParts extends LeaderCommandParts {
   readonly meter: WriteMeter;
   readonly slowLog: SlowLog;
-  readonly logger: Logger;
   /** Undefined if access control is off. */
   readonly access: Pick<Access, "tokens" | "authFailures"> | undefined;
   readonly maxMemoryBytes: number;

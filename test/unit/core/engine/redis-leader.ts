@@ -39,7 +39,7 @@ export class RedisLeader extends ManualLeader {
 
   /** Sends the commands as one transaction. Resolves to the last one's reply, or to an outcome. */
   ask(...lines: (string | string[])[]): Promise<string> {
-    const operations = lines.flatMap((line) => this.#operationsOf(line));
+    const operations = lines.flatMap((line) => operationsOf(line, this.#server));
     return Promise.try(() => this.redis(...operations)).then(
       ({ results }) => results.at(-1)?.value ?? "",
       (error) => String(error.outcome),
@@ -53,15 +53,15 @@ export class RedisLeader extends ManualLeader {
   load(source: string): Promise<unknown> {
     return this.finish(this.redis(callOfStep("decide", ["load", source])));
   }
+}
 
-  #operationsOf(line: string | string[]): readonly Operation[] {
-    const args = typeof line === "string" ? line.split(" ") : line;
-    const command = commandOf(args);
-    const session = { server: this.#server, protocol: 2, database: 0, token: undefined } as const;
-    if (command.kind === "node") throw new Error(`${args[0]} does not run at a leader`);
-    if (command.kind === "view") return [callOf(command, args, session)];
-    return command.plan(args, session).operations;
-  }
+export function operationsOf(line: string | string[], server: Server): readonly Operation[] {
+  const args = typeof line === "string" ? line.split(" ") : line;
+  const command = commandOf(args);
+  const session = { server, protocol: 2, database: 0, token: undefined } as const;
+  if (command.kind === "node") throw new Error(`${args[0]} does not run at a leader`);
+  if (command.kind === "view") return [callOf(command, args, session)];
+  return command.plan(args, session).operations;
 }
 
 export const PENDING = "pending";

@@ -1,21 +1,16 @@
-/**
- * FLUSHDB and FLUSHALL. Alone they are prefix deletes, which have no limit and are not atomic. In
- * MULTI they are a part of its batch. A token with a prefix removes only its own keys. ASYNC waits
- * too, because no client may see the keys afterward.
- */
+/** FLUSHDB and FLUSHALL: alone, in MULTI and in scripts. See core/engine/flush/DESIGN.md. */
+
 import { KvError } from "#base/errors.ts";
-import { fromByteString } from "#base/utf8.ts";
-import type { View } from "#core/engine/view.ts";
-import { ALL_DATABASES } from "#core/entries/keys/databases.ts";
-import { storedPrefix } from "#core/entries/keys/internal-keys.ts";
 import { syntaxError } from "../../resp/errors.ts";
 import type { Args } from "../../resp/parser.ts";
 import { fail, OK, type Reply } from "../../resp/reply.ts";
-import type { Client, Plan, Session } from "../../session/client.ts";
+import type { Client, InScript, NodeSession, Plan } from "../../session/client.ts";
 import { callBy } from "../toolkit/plans.ts";
 import { atNode, inGroup } from "../toolkit/shapes.ts";
+import { deletedKeysIn, evaluateFlush as evaluate, FLUSH_OPTIONS } from "./flush-call.ts";
+import { PartitionFlush } from "./flush-partitions.ts";
 
-const FLUSH = atNode(-1, flush, { needs: "write", check, planInMulti, evaluate });
+const FLUSH = atNode(-1, flush, { needs: "write", check, planInMulti, inScript, evaluate });
 
 export const FLUSHES = inGroup("server", {
   flushdb: {
@@ -36,14 +31,11 @@ export const FLUSHES = inGroup("server", {
   },
 });
 
-/** Asks the leader for the deleted keys, which an earlier listing in the MULTI must still show. */
-const WITH_KEYS = "WITHKEYS";
-
 async function flush(args: Args, client: Client): Promise<Reply> {
   const name = nameIn(args);
   const audit = auditOf(name, client);
   try {
-    await deleteAll(client, databasesOf(name, client));
+    await new PartitionFlush(name, client).run();
   } catch (error) {
     audit(error);
     client.writeRefused();
@@ -65,7 +57,7 @@ function planInMulti(typed: Args, client: Client, isListed: boolean): Plan {
   const audit = auditOf(name, client);
   // WAIT and later reads locate a write by a key, which may be any that the token allows.
   const key = client.token?.prefix || name;
-  const args = isListed ? [name, WITH_KEYS] : [name];
+  const args = isListed ? [name, FLUSH_OPTIONS.withKeys] : [name];
   return {
     operations: [callBy(client, { keys: [key], args, writes: true })],
     reply() {
@@ -74,21 +66,22 @@ function planInMulti(typed: Args, client: Client, isListed: boolean): Plan {
       return OK;
     },
     failed: audit,
-    changesIn([found]) {
-      const deleted: string[] = JSON.parse(fromByteString(found?.value ?? "") ?? "");
-      return deleted.map((key) => ({ key, made: false }));
-    },
+    changesIn: (results) => deletedKeysIn(results).map((key) => ({ key, made: false })),
   };
 }
 
-/** Its reply is not for the client: it lists the deleted keys as JSON, if they were asked for. */
-function evaluate([name = "", option]: Args, session: Session, view: View): Reply {
-  const deleted: string[] = [];
-  const found = option === WITH_KEYS ? (key: string) => deleted.push(key) : undefined;
-  for (const database of databasesOf(name, session)) {
-    view.deleteAll(storedPrefix(database, session.token?.prefix ?? ""), found);
+function inScript(args: Args, script: InScript): Reply {
+  const name = nameIn(args);
+  const { view, server, token, database } = script;
+  if (view.partition !== undefined) {
+    fail(`A script can't flush a partitioned cluster; send ${name} by itself.`);
   }
-  return JSON.stringify(deleted);
+  evaluate([name], script, view);
+  view.onCommit(name + database, () => {
+    auditOf(name, { server, token, database, ip: "(script)" })();
+    if (name === "FLUSHALL") void server.flushedAll?.();
+  });
+  return OK;
 }
 
 /** Checks the options, and returns the command's name in uppercase. */
@@ -97,14 +90,10 @@ function nameIn([name = "", mode = "sync", ...others]: Args): string {
   return name.toUpperCase();
 }
 
-function databasesOf(name: string, { database }: Session): readonly number[] {
-  return name === "FLUSHDB" ? [database] : ALL_DATABASES;
-}
-
 /** Returns the function that logs the outcome. */
 export function auditOf(
   what: string,
-  { server, token, ip: from, database }: Client,
+  { server, token, ip: from, database }: Omit<NodeSession, "protocol"> & Pick<Client, "ip">,
   given?: object,
 ) {
   const asked = what === "FLUSHDB" ? { db: database } : given;
@@ -113,18 +102,4 @@ export function auditOf(
     const outcome = error === undefined ? "done" : failure;
     server.logger.info("audit", { who: token?.name ?? "(anonymous)", from, what, asked, outcome });
   };
-}
-
-async function deleteAll({ keyspace }: Client, databases: readonly number[]): Promise<void> {
-  let deleted = 0;
-  try {
-    for (const database of databases) deleted += await keyspace.deleteAll(database);
-    await keyspace.deletedAll();
-  } catch (error) {
-    if (!(error instanceof KvError) || (deleted === 0 && error.code !== "interrupted")) throw error;
-    // The cause itself might tell the client that nothing was applied.
-    const cause = error.details.cause ?? error.code;
-    const message = `Only some of the keys may have been deleted (${cause}); repeat the command.`;
-    throw new KvError({ code: "interrupted", message, outcome: "indeterminate" });
-  }
 }

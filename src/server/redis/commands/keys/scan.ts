@@ -107,14 +107,15 @@ async function keys([, pattern = ""]: Args, client: Client, rewind?: Rewind): Pr
 
 async function count(_: Args, client: Client, rewind?: Rewind): Promise<Reply> {
   const { service } = client.server;
-  if (service.partitioned !== undefined || client.token?.prefix) {
+  const hasCount = service.partitioned === undefined && !client.token?.prefix;
+  if (hasCount) await client.keyspace.untilCountable();
+  if (!hasCount || service.isFlushing()) {
     let total = 0;
     await walk(client, { ...ALL, rewind }, (page) => {
       total += page.length;
     });
     return integer(total);
   }
-  await client.keyspace.untilCountable();
   const added = rewind?.addedTo(client.database) ?? 0;
   // Other clients may have deleted the added keys since.
   return integer(Math.max(0, service.databaseStats(client.database).keys - added));

@@ -1,0 +1,53 @@
+/** The large flushes whose keys are not all deleted yet; see engine/flush/DESIGN.md. */
+import { type Entry, versionOf } from "./formats/entry.ts";
+import { compareVersions, type Version } from "./formats/version.ts";
+import { covers, INTERNAL_PREFIX } from "./keys/internal-keys.ts";
+
+export const FLUSH_KEY = `${INTERNAL_PREFIX}flush`;
+
+/** The value of FLUSH_KEY is a list of these, as JSON. */
+interface StoredMark {
+  readonly prefix: string;
+  /** Absent if it is the entry's version, which a request does not know while it runs. */
+  readonly version?: Version;
+}
+
+export class FlushMarks {
+  readonly #marks: readonly Required<StoredMark>[];
+
+  private constructor(stored: readonly StoredMark[], own: Version) {
+    this.#marks = stored.map(({ prefix, version = own }) => ({ prefix, version }));
+  }
+
+  /** Reads the entry of FLUSH_KEY. Returns undefined if no flush is in progress. */
+  static of(entry: Entry | undefined): FlushMarks | undefined {
+    if (entry?.value === undefined) return undefined;
+    return new FlushMarks(JSON.parse(entry.value), versionOf(entry));
+  }
+
+  /** The value of FLUSH_KEY that adds a flush of these stored prefixes to the earlier ones. */
+  static format(prefixes: readonly string[], earlier: FlushMarks | undefined): string {
+    const kept = (earlier ? earlier.#marks : []).filter(({ prefix }) => !prefixes.includes(prefix));
+    return JSON.stringify([...kept, ...prefixes.map((prefix) => ({ prefix }))]);
+  }
+
+  get prefixes(): string[] {
+    return this.#marks.map(({ prefix }) => prefix);
+  }
+
+  hides(entry: Entry | undefined): boolean {
+    if (entry?.value === undefined) return false;
+    const written = versionOf(entry);
+    return this.#marks.some(
+      ({ prefix, version }) => compareVersions(written, version) <= 0 && covers(prefix, entry.key),
+    );
+  }
+
+  /** Yields the hidden entries without a value, so that the caller can pause among them. */
+  *masking(entries: Iterable<Entry>): Generator<Entry> {
+    for (const entry of entries) {
+      const { key, epoch, sequence } = entry;
+      yield this.hides(entry) ? { key, value: undefined, epoch, sequence } : entry;
+    }
+  }
+}

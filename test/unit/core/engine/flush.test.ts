@@ -1,0 +1,191 @@
+/** What each reader sees while a flush mark hides keys, in a group in virtual time. */
+import { afterEach, expect, mock, spyOn, test } from "bun:test";
+import type { Operation } from "#core/contracts/requests/operations.ts";
+import type { Condition } from "#core/contracts/requests/transaction.ts";
+import { FlushSweep } from "#core/engine/flush/sweep.ts";
+import type { EventSink } from "#core/engine/key-events.ts";
+import type { ReadEntry } from "#core/entries/formats/reading.ts";
+import { formatVersion } from "#core/entries/formats/version.ts";
+import { storedKey } from "#core/entries/keys/databases.ts";
+import { limitFor } from "#core/replication/resources/memory.ts";
+import { FLUSH_OPTIONS, isSweeping } from "#server/redis/commands/keys/flush-call.ts";
+import { callBy } from "#server/redis/commands/toolkit/plans.ts";
+import { createInterpreter } from "#server/redis/interpreter/interpreter.ts";
+import { Snapshot } from "#server/redis-server/files/snapshot.ts";
+import { kvErrorOf } from "../../../support/checks/kv-error.ts";
+import { MemoryCluster } from "../../../support/in-process/memory-cluster.ts";
+import { operationsOf, redisServer } from "./redis-leader.ts";
+
+const server = redisServer();
+const SESSION = { server, protocol: 2, database: 0, token: undefined } as const;
+const OTHER_DATABASE = storedKey(1, "a");
+
+afterEach(() => mock.restore());
+
+/** A group with old keys of several forms. No sweep runs until the test calls `sweep`. */
+async function startGroup(maxMemoryBytes?: number) {
+  const held = spyOn(FlushSweep.prototype, "wake").mockImplementation(() => {});
+  const group = new MemoryCluster({ followers: 2, writeQuorum: 1 });
+  const events: string[] = [];
+  const send: EventSink["send"] = (list) =>
+    events.push(...list.map((it) => `${it.type} ${it.key}`));
+  const eventSink = { defaultFlags: "KAn", send, opened() {}, closed() {} };
+  for (const member of group.members) {
+    member.interpreter = { run: createInterpreter({ server }).run, eventSink };
+    Object.assign(member.settings, { maxMemoryBytes });
+  }
+  await group.start();
+  const { service } = group.leader;
+  const execute = (operations: readonly Operation[], conditions: Condition[] = []) =>
+    group.outcome(service.execute({ conditions, operations, unversioned: true }));
+  const ask = async (line: string | string[]) =>
+    (await execute(operationsOf(line, server))).results[0]?.value;
+  async function flush({ name = "FLUSHDB", prefix = "", keysMax = 0 } = {}) {
+    const token = { name: "app", role: "write", prefix } as const;
+    const args = [name, FLUSH_OPTIONS.mayMark, `${keysMax}`];
+    const call = callBy({ ...SESSION, token }, { keys: [], args, writes: true });
+    return isSweeping((await execute([call])).results);
+  }
+  const running = () => group.members.filter((member) => member.running);
+  async function sweep() {
+    held.mockRestore();
+    await group.untilHolds(() => running().every((member) => !member.service.isFlushing()));
+  }
+  const keysAt = ({ service } = group.leader) =>
+    [...service.entries()].flatMap((entry) => entry?.key ?? []);
+  await ask("MSET a 1 b 1");
+  await ask(["SADD", "tag", "old", "long".repeat(1_000)]);
+  await execute([{ do: "put", key: OTHER_DATABASE, value: "1" }]);
+  return { group, service, events, execute, ask, flush, sweep, keysAt };
+}
+
+/** The keys that a backup of these entries restores, in database 0. */
+function restored(entries: Iterable<ReadEntry | undefined>): string[] {
+  const last = new Map([...entries].map((entry) => [entry?.key ?? "", entry?.value]));
+  return [...last].flatMap(([key, value]) => (value !== undefined && /^\w/.test(key) ? key : []));
+}
+
+test("a flush that fits one request is one batch, without events", async () => {
+  const { group, flush, events } = await startGroup();
+  events.length = 0;
+  expect(await flush({ name: "FLUSHALL", keysMax: 4 })).toBeFalse();
+  const { replica } = group.leader.node.group;
+  const batches = new Set(["a", "b", "tag", OTHER_DATABASE].map((key) => replica.sequenceOf(key)));
+  expect({ keys: replica.keys, batches: batches.size, events }).toEqual({
+    keys: 0,
+    batches: 1,
+    events: [],
+  });
+});
+
+test("a mark hides the old keys from every read, and the sweep keeps the new ones", async () => {
+  const { group, service, ask, flush, sweep, keysAt } = await startGroup();
+  expect(await flush()).toBeTrue();
+  await ask("SADD tag new");
+  await group.untilEqual();
+  for (const member of group.members) {
+    const { items } = await member.service.list({ prefix: "", after: null, limit: 9 });
+    expect(items.map(({ key }) => key)).toEqual(["tag"]);
+    expect(keysAt(member)).toEqual(["tag"]);
+    expect(member.service.peekLocal("a") ?? member.service.readLocal("a")).toBeUndefined();
+    expect(member.service.readLocal(OTHER_DATABASE)?.value).toBe("1");
+  }
+  expect(await group.outcome(service.readLinearizable("a"))).toBeUndefined();
+  const script = "return {redis.call('DBSIZE'), redis.call('RANDOMKEY'), #redis.call('KEYS', '*')}";
+  expect(await ask(["EVAL", script, "0"])).toBe("*3\r\n:1\r\n$3\r\ntag\r\n:1\r\n");
+  await sweep();
+  expect(await ask("SMEMBERS tag")).toBe("*1\r\n$3\r\nnew\r\n");
+  const { replica } = group.leader.node.group;
+  await group.untilHolds(() => replica.collections.members === 0);
+  expect(replica.keys).toBe(2);
+});
+
+test("a second flush keeps the first one's point in time outside its own prefix", async () => {
+  const { ask, flush, sweep, keysAt } = await startGroup();
+  await flush();
+  await ask("MSET app/early 1 kept 1");
+  await flush({ prefix: "app/" });
+  await ask("SET app/late 1");
+  expect(keysAt()).toEqual(["app/late", "kept"]);
+  await sweep();
+  expect(keysAt()).toEqual(["app/late", "kept"]);
+});
+
+test("requests that wait behind a mark stay out of its batch", async () => {
+  const { ask, flush, keysAt } = await startGroup();
+  const keyless = (key: string) => ask(["EVAL", `redis.call('SET', '${key}', 1)`, "0"]);
+  // The first mark makes the others wait in one queue.
+  await Promise.all([flush(), keyless("before"), flush(), keyless("after")]);
+  expect(keysAt()).toEqual(["after"]);
+});
+
+test("a save and a local backup during a sweep have none of the old keys", async () => {
+  const { group, ask, flush } = await startGroup();
+  await group.untilEqual();
+  const begun = group.follower(0).service.rescue()?.entries as Generator<ReadEntry | undefined>;
+  const firstEntries = Array.from({ length: 4 }, () => begun.next().value);
+  await flush();
+  await ask("SET b 2");
+  using snapshot = new Snapshot(group.leader.node.group.replica, 0);
+  await ask("SET a 3");
+  const saved = [...snapshot.records()].filter((record) => record !== undefined);
+  expect(saved).toMatchObject([
+    { db: 0, key: "b" },
+    { db: 1, key: "a" },
+  ]);
+  await group.untilEqual();
+  expect(restored([...firstEntries, ...begun]).sort()).toEqual(["a", "b"]);
+});
+
+test("a backup ends only after the sweep", async () => {
+  const { group, service, ask, flush, sweep } = await startGroup();
+  await flush();
+  await ask("SET b 2");
+  const { watch } = await group.outcome(service.moment());
+  async function read(): Promise<ReadEntry[]> {
+    const events = await watch.next();
+    const entries = events.flatMap((event) => (event.type === "changes" ? event.entries : []));
+    return events.at(-1)?.type === "caught-up" ? entries : [...entries, ...(await read())];
+  }
+  const backup = read();
+  await group.clock.advance(1_000);
+  await sweep();
+  expect(restored(await group.outcome(backup))).toEqual(["b"]);
+});
+
+test("a hidden key has changed for WATCH, and causes no keyspace event", async () => {
+  const { group, service, events, execute, ask, flush, sweep } = await startGroup();
+  await ask("SET brief 1 PX 500");
+  const watched = { key: "a", version: formatVersion(service.readLocal("a") as ReadEntry) };
+  events.length = 0;
+  await flush();
+  const error = await kvErrorOf(() => execute(operationsOf("SET c 1", server), [watched]));
+  expect(error.code).toBe("condition_failed");
+  await ask("DEL a");
+  await ask("SET b 2");
+  await group.clock.advance(2_000);
+  await sweep();
+  expect(events).toEqual(["n new b", "$ set b"]);
+});
+
+test("the next leader hides the same keys, and completes the sweep", async () => {
+  const { group, ask, flush, sweep, keysAt } = await startGroup();
+  await Promise.all([ask("SET early 1"), flush(), ask("SET late 1")]);
+  group.leader.stop();
+  const next = group.follower(0);
+  await group.outcome(next.service.promote({ force: false }));
+  expect(next.service.isFlushing()).toBeTrue();
+  expect(keysAt(next)).toEqual(["late"]);
+  await sweep();
+  expect(keysAt(group.follower(1))).toEqual(["late"]);
+});
+
+test("a group that is far above its limit accepts a mark", async () => {
+  const { group, ask, flush, sweep } = await startGroup(limitFor(100_000));
+  await ask(["SET", "large", "x".repeat(1_000_000)]);
+  await group.clock.advance(1_000);
+  expect((await kvErrorOf(() => ask("SET c 1"))).code).toBe("out_of_memory");
+  expect(await flush({ name: "FLUSHALL" })).toBeTrue();
+  await sweep();
+  expect(group.leader.node.group.replica.keys).toBe(0);
+});
