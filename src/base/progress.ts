@@ -9,9 +9,12 @@ const STEPS_PER_CALL = 64;
 export const STEP_BYTES = 4_096;
 
 const CALLS_PER_MEMORY_CHECK = 16;
+/** The allowance for garbage covers a request with less memory than this. */
+const LARGE_WORK_BYTES = 4 * 1024 * 1024;
 
 let calls = 0;
 let memoryCheck = (_droppedBytes?: number) => {};
+let workObserver = (_bytes: number) => {};
 let stepsLeft = STEPS_PER_CALL;
 let observer: (() => void) | undefined;
 
@@ -36,6 +39,15 @@ export function useMemoryCheck(check: typeof memoryCheck): void {
 /** For a timer, which covers work that reports nothing, and for code that has dropped memory. */
 export function checkMemory(droppedBytes = 0): void {
   memoryCheck(droppedBytes);
+}
+
+/** Reports how much memory the running request holds so far. */
+export function reportWorkMemory(bytes: number): void {
+  if (bytes >= LARGE_WORK_BYTES) workObserver(bytes);
+}
+
+export function observeWorkMemory(next: typeof workObserver): void {
+  workObserver = next;
 }
 
 /** The observer is called in the middle of the work, so it must not touch the node's data. */

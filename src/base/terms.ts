@@ -16,14 +16,17 @@ export interface Terms {
   nameOf(setting: SettingKey): string;
   /** Converts the memory of a process to the figure that the user's limit counts. */
   countedBytes(processBytes: number): number;
-  /** How the node gets more memory, as an imperative. */
-  readonly moreMemory: string;
+  /** How the node gets more room for data, as an imperative. */
+  moreMemory(): string;
+  /** The same for the whole process, from whose memory the limits of requests follow. */
+  moreProcessMemory(): string;
 }
 
 let terms: Terms = {
   nameOf: (setting) => setting,
   countedBytes: (processBytes) => processBytes,
-  moreMemory: "raise MAX_MEMORY",
+  moreMemory: () => "raise MAX_MEMORY",
+  moreProcessMemory: () => "raise MAX_MEMORY",
 };
 
 /** Applies to all messages of this process, until the result is disposed of. */
@@ -48,5 +51,9 @@ export function memorySize(processBytes: number): string {
 }
 
 export function moreMemory(): string {
-  return terms.moreMemory;
+  return terms.moreMemory();
+}
+
+export function moreProcessMemory(): string {
+  return terms.moreProcessMemory();
 }

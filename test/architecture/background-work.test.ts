@@ -73,6 +73,8 @@ const TIMERS = {
   "server/http/kv/shared-digest.ts": 1,
   "server/serving/group-node.ts": 1,
   "server/serving/progress/progress-reports.ts": 1,
+  // It only resets a count after the turn of a large request.
+  "server/serving/garbage.ts": 1,
   // It runs before the node serves.
   "server/serving/warm-up/load.ts": 1,
 };

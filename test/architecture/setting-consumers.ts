@@ -32,6 +32,7 @@ type InReplica =
   | Needs<RedisListenerOptions | ScriptsParts | NotifierParts | DiscoveryOptions>
   | Needs<Parameters<typeof endpointOf>[0]>
   | "slowlogThresholdMs"
+  | "maxConnections"
   | "disabledCommands"
   | "warmUpMs";
 

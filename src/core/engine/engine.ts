@@ -24,6 +24,7 @@ import { addOrReject, Batch, type BatchParts } from "./batch.ts";
 import { Waiters } from "./blocking/waiters.ts";
 import { Cleanup } from "./collections/cleanup.ts";
 import { Eviction } from "./eviction.ts";
+import { ExcessEviction } from "./excess-eviction.ts";
 import { Expiry } from "./expiry.ts";
 import { FlushSweep } from "./flush/sweep.ts";
 import { KeyEvents } from "./key-events.ts";
@@ -49,6 +50,7 @@ class LeaderEngine implements Engine {
   readonly evictor: Eviction;
   readonly #leader: Proposer;
   readonly #expiry: Expiry;
+  readonly #excess: ExcessEviction;
   readonly #queues = new KeyQueues();
   readonly #parts: BatchParts;
   readonly #serving: Serving;
@@ -83,6 +85,7 @@ class LeaderEngine implements Engine {
       pause: (request, until) => void this.#pause(request, until),
     };
     this.#expiry = new Expiry(this.#parts, this.#submitOrReject);
+    this.#excess = new ExcessEviction(this.#parts, this.evictor);
     this.#serving = new Serving(this.#parts, this.#advance);
     this.#standstill = new Standstill(leader);
   }
@@ -140,6 +143,7 @@ class LeaderEngine implements Engine {
   committed(): void {
     this.#parts.events.committed();
     this.#expiry.committed();
+    this.#excess.committed();
     this.#parts.cleanup.committed();
     this.#parts.sweep.wake();
     if (this.#blocked.length + this.#parts.waiters.ready.size > 0) this.#advance();
@@ -149,11 +153,17 @@ class LeaderEngine implements Engine {
   tick(): void {
     this.#parts.receipts.release();
     this.#expiry.tick();
+    this.#excess.tick();
     this.#parts.cleanup.tick();
     this.#parts.sweep.wake();
     // The request for which a key is held may have timed out.
     if (this.#parts.waiters.ready.size > 0) this.#advance();
     this.#parts.guard.retry();
+  }
+
+  memorySettingsChanged(): void {
+    this.#parts.guard.reset();
+    this.#excess.start();
   }
 
   storeClock(): void {
@@ -167,6 +177,7 @@ class LeaderEngine implements Engine {
 
   end(error: () => KvError): void {
     this.#expiry.stop();
+    this.#excess.stop();
     this.#parts.interpreter.ended?.();
     this.#parts.events.end();
     this.#parts.cleanup.stop();

@@ -51,7 +51,7 @@ export class Eviction implements Evictor {
   }
 
   /** Must not be called while a batch is open, because the batch may have read these keys. */
-  evict(bytes: number, aheadBytes = 0): number {
+  evict(bytes: number, aheadBytes = 0, keysMax = Number.POSITIVE_INFINITY): number {
     const leader = this.#leader;
     if (this.evictableKeys === 0 || leader.refusal !== undefined) return 0;
     const tombstones: Write[] = [];
@@ -64,6 +64,7 @@ export class Eviction implements Evictor {
       keyUnits += key.length;
       const isAhead = freed >= aheadBytes || tombstones.length >= AHEAD_KEYS_MAX;
       if ((freed >= bytes && isAhead) || keyUnits > KEY_UNITS_MAX) break;
+      if (tombstones.length >= keysMax) break;
     }
     if (tombstones.length > 0) {
       this.#events.removing("e evicted", tombstones, 1);

@@ -59,7 +59,13 @@ export class MemoryGuard {
   admit(request: Request, view: View, earlier: ByKey<Write> | undefined): number {
     const { memory } = this.#leader;
     const evicts = memory.eviction !== "none";
-    if ((!evicts && !memory.tight) || view.hasFlushMark) return 0;
+    if (view.hasFlushMark) return 0;
+    if (!evicts && !memory.tight) {
+      const { valueBytesMax } = memory;
+      if (view.work.writtenBytes <= valueBytesMax) return 0;
+      if (view.writes.items.every(({ value = "" }) => value.length <= valueBytesMax)) return 0;
+      throw memory.refuse();
+    }
     const growth = growthOf(view.writes.items, this.#leader, earlier);
     const bytes = growth.dataBytes + growth.recordBytes;
     const mayCross = evicts && !memory.full && bytes > SMALL_WRITE_BYTES;
@@ -86,6 +92,12 @@ export class MemoryGuard {
     this.#fellShort = false;
     if (this.#leader.memory.tight) this.#evict();
     else this.#owedBytes = 0;
+  }
+
+  /** Forgets what is owed, because a new policy may protect the keys that would repay it. */
+  reset(): void {
+    this.#owedBytes = 0;
+    this.#fellShort = false;
   }
 
   /** Idempotency records are temporary, so they count only well above the limit. */

@@ -5,8 +5,8 @@
 
 import { roundBytes } from "#base/bytes.ts";
 import { type KvError, refusal } from "#base/errors.ts";
-import { madeProgress, STEP_BYTES } from "#base/progress.ts";
-import { moreMemory, named } from "#base/terms.ts";
+import { madeProgress, reportWorkMemory, STEP_BYTES } from "#base/progress.ts";
+import { moreProcessMemory } from "#base/terms.ts";
 import { utf8Length } from "#base/utf8.ts";
 import type { ReadSource } from "../contracts/interfaces/proposer.ts";
 import { BATCH_TOUCHED_BYTES_MAX, touchesTooMuch } from "../contracts/requests/transaction.ts";
@@ -274,12 +274,14 @@ export class Work {
   checkMemory(furtherReads = 0, furtherWrites = 0): void {
     const bytes = this.#memoryBytes(furtherReads) + MEMORY.perMember * furtherWrites;
     const bytesMax = this.#source.workBytesMax ?? Number.POSITIVE_INFINITY;
-    if (bytes <= bytesMax) return;
-    throw refusal(
-      "too_large",
-      `The request needs at least ${bytes} bytes of memory, but ${named("MAX_MEMORY")} leaves ` +
-        `${roundBytes(bytesMax)} for it, so nothing was changed; split it, or ${moreMemory()}.`,
-    );
+    if (bytes > bytesMax) {
+      throw refusal(
+        "too_large",
+        `The request needs at least ${bytes} bytes of memory, but only ${roundBytes(bytesMax)} ` +
+          `is left for it, so nothing was changed; split it, or ${moreProcessMemory()}.`,
+      );
+    }
+    reportWorkMemory(bytes);
   }
 
   /** Throws `too_large` unless the request's writes fit in a frame. */

@@ -11,7 +11,15 @@ export class SettingError extends Error {
 }
 
 /** Describes what was expected. The caller prefixes the message with the variable and its value. */
-export class NotAllowed extends Error {}
+export class NotAllowed extends Error {
+  /** The reason that CONFIG SET gives. It has Redis's words if Redis refuses the value too. */
+  readonly reply: string;
+
+  constructor(message: string, reply = message) {
+    super(message);
+    this.reply = reply;
+  }
+}
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 

@@ -72,6 +72,8 @@ export interface ReplicaSettings {
   /** At least minDelayMs. */
   readonly maxDelayMs: number;
   readonly maxMemoryBytes: number;
+  /** See MemorySettings. */
+  readonly dataMemoryBytes?: number;
   /** Covers a failover. Undefined if that is manual, or if REPLICATION_TIMEOUT is set. */
   readonly requestTimeoutMs: number | undefined;
   /** Where Redis clients connect. Undefined for HOST and REDIS_PORT, with the node's TLS. */

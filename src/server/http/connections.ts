@@ -68,7 +68,7 @@ export class Connections {
   callLinks: () => number = () => 0;
   /** Counts the Redis connections, which use the same file descriptors. */
   redisClients: () => number = () => 0;
-  readonly #connectionsMax: number;
+  connectionsMax: number;
   readonly #logger: Logger;
   readonly #reserved = new ReservedFiles();
   readonly #clock = new Owner(systemClock);
@@ -83,12 +83,12 @@ export class Connections {
   #refused = 0;
 
   constructor(options: { connectionsMax: number; logger: Logger }) {
-    this.#connectionsMax = options.connectionsMax;
+    this.connectionsMax = options.connectionsMax;
     this.#logger = options.logger;
   }
 
   get #openMax(): number {
-    return Math.min(this.#connectionsMax, CLIENT_FILES - this.redisClients());
+    return Math.min(this.connectionsMax, CLIENT_FILES - this.redisClients());
   }
 
   /** Monitors the servers until `stop` is called. */

@@ -44,7 +44,7 @@ export interface AppOptions<Service, Measures> {
   readonly connections?: Connections;
   /** Undefined if there is no server. */
   readonly stalls?: ReadStalls;
-  readonly redis?: StatusAnswer["redis"];
+  readonly redis?: () => StatusAnswer["redis"];
   /** Undefined if access control is off. */
   readonly access?: Access | undefined;
   /** Decides whether users have their former roles. */

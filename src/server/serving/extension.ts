@@ -11,7 +11,7 @@ import { removeMarks } from "./marks.ts";
 import type { ProcessParts } from "./process.ts";
 
 export interface Extension extends Pick<Interpreter, "wrote"> {
-  readonly redis?: Pick<RedisParts, "persistence" | "flushedAll">;
+  readonly redis?: Pick<RedisParts, "persistence" | "flushedAll" | "configuration">;
   wrap?(storage: NodeStorage): NodeStorage;
   /** See MembershipCheckParts. */
   readonly unloadedData?: () => string | undefined;
@@ -21,9 +21,12 @@ export interface Extension extends Pick<Interpreter, "wrote"> {
   end?(): Promise<void>;
 }
 
-export interface ExtensionParts extends Pick<ProcessParts, "stopping" | "stop"> {
+export interface ExtensionParts extends Pick<ProcessParts, "stopping" | "stop" | "connections"> {
   readonly node: Node;
-  readonly server: Pick<RedisParts, "service" | "libraries" | "maxValueBytes">;
+  readonly server: Pick<
+    RedisParts,
+    "service" | "libraries" | "maxValueBytes" | "budgets" | "clientLimits" | "scripts"
+  >;
   readonly garbage: YoungGarbage;
   readonly onProgress?: ((progress: LoadProgress) => void) | undefined;
 }

@@ -3,16 +3,13 @@
 import { crc32 } from "node:zlib";
 import { atMost, unlessAborted } from "#base/clock.ts";
 import type { Logger } from "#base/logging/log.ts";
-import { ResidentLimit } from "#base/memory/resident-limit.ts";
 import {
-  BUSY_MS_GARBAGE_BYTES,
   MESSAGE_GARBAGE_BYTES,
   REQUEST_GARBAGE_BYTES,
-  YoungGarbage,
+  type YoungGarbage,
 } from "#base/memory/young-garbage.ts";
 import { residentBytes } from "#base/net/open-files.ts";
 import { freeSocketPath } from "#base/net/unix-socket.ts";
-import { useMemoryCheck } from "#base/progress.ts";
 import { systemRandom } from "#base/random.ts";
 import { systemClock } from "#base/scheduling/system-clock.ts";
 import type { CreateEngine } from "#core/contracts/interfaces/engine.ts";
@@ -51,6 +48,7 @@ import {
 import { buildId } from "./build-id.ts";
 import { createCommands, redisSetup, watchGroup } from "./commands.ts";
 import { type Extension, extendStorage, type Loading, startExtension } from "./extension.ts";
+import { createGarbage } from "./garbage.ts";
 import { Housekeeping } from "./housekeeping.ts";
 import { libraryService } from "./library-service.ts";
 import { loadStorage, type NodeStorage } from "./load-storage.ts";
@@ -99,7 +97,7 @@ export async function servePeerNode<S extends PeerSettings>(
   const { configured, logger } = options;
   sharpenSleeps();
   const metrics = new Metrics({ ...configured, events: logger.counts });
-  const garbage = createGarbage(configured.maxMemoryBytes);
+  const garbage = createGarbage(configured.dataMemoryBytes ?? configured.maxMemoryBytes);
   const meter = collecting(garbage, metrics.links);
   const faults = injectFaults(options.onLinkRules);
   const host: Host = { metrics, garbage, meter, faults, progress: "" };
@@ -161,7 +159,7 @@ async function startNode<S extends PeerSettings>(
   host.accept = (link) => releases.accept(link);
   const peers = new Mesh({ ...served, network, clock, logger });
   closeLast(peers);
-  const shared = { ...settings, logger, stalls, slowLog, version, redis: redisSetup(settings) };
+  const shared = { ...settings, logger, stalls, slowLog, version };
   const about = { settings, logger, stalls, ...factsOf(options), ...extension?.redis };
   const { server, interpreter } = createCommands({ ...about, node, service: anyKey, peers });
   const paced = new PacedCalls(clock, settings.replicationTimeoutMs, server.budgets.calls);
@@ -170,6 +168,7 @@ async function startNode<S extends PeerSettings>(
   connections.callLinks = () => callee.links + peers.links;
   const app = createApp({
     ...shared,
+    redis: () => redisSetup(settings, node, server.scripts),
     service: served.service,
     libraries: libraryService(server.libraries),
     clock,
@@ -235,7 +234,10 @@ async function openStorage<S extends PeerSettings>(
   const report = (phrase: string) => (host.progress = phrase);
   const parts = { logger, signal, report, garbage: host.garbage, onProgress: loadingPort?.report };
   const isSingle = namesNoPeer(configured);
-  const storage = await loadStorage({ ...configured, directory, isSingle, ...parts });
+  // The buffers of the log are always in use, so they count toward the data's limit.
+  const maxMemoryBytes = configured.dataMemoryBytes ?? configured.maxMemoryBytes;
+  const { nodeId } = configured;
+  const storage = await loadStorage({ nodeId, maxMemoryBytes, directory, isSingle, ...parts });
   return extendStorage(storage, directory, extension);
 }
 
@@ -330,14 +332,6 @@ function fetchInTurn(app: ReturnType<typeof createApp>, request: Request, garbag
   // While it waited, the runtime would buffer a body that has no reservation.
   if (Number(request.headers.get("content-length")) > SMALL_BODY_BYTES) return app.fetch(request);
   return scheduler.turn().then(() => app.fetch(request));
-}
-
-function createGarbage(limitBytes: number): YoungGarbage {
-  const garbage = new YoungGarbage(systemClock);
-  garbage.limit = new ResidentLimit({ limitBytes });
-  useMemoryCheck((droppedBytes) => garbage.limit?.check(droppedBytes));
-  systemClock.scheduler.onBusyTurn = (ms) => garbage.made(ms * BUSY_MS_GARBAGE_BYTES);
-  return garbage;
 }
 
 /** Wraps a meter to report each message to `garbage`, as every message soon becomes garbage. */

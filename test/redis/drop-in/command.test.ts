@@ -428,7 +428,8 @@ test("maxmemory holds about as many values as in Redis, and INFO shows its use",
   expect(field("keys")).toBeWithin(1_500, 2_048);
   expect(field("used_memory") / field("maxmemory")).toBeWithin(0.8, 1.1);
   expect(await wire.ask("CONFIG SET maxmemory 2MB maxmemory-policy allkeys-LRU")).toBe(OK);
-  expect(await wire.ask("CONFIG SET maxmemory 2m")).toStartWith("-ERR");
+  expect(await wire.ask("CONFIG SET maxmemory 1mb maxmemory-policy noeviction")).toBe(OK);
+  expect(await wire.ask("SET a 1")).toMatch(/maxmemory of 1MiB; .* raise maxmemory/);
   expect(node.stdout()).toContain("allkeys-lfu becomes the nearest policy, allkeys-lru");
 });
 

@@ -10,10 +10,10 @@ import { toRdb } from "../../support/data/rdb-files.ts";
 import { runCommands } from "../../support/data/redis-dataset.ts";
 import { freePort, HOST } from "../../support/processes/free-port.ts";
 
-export function launch(directory: string, flags: string[] = []) {
+export function launch(directory: string, flags: string[] = [], env = {}) {
   const port = freePort();
   const args = ["--bind", HOST, "--port", `${port}`, "--dir", directory, ...flags];
-  const translation = translate(readConfig(parseArguments(args), undefined), {});
+  const translation = translate(readConfig(parseArguments(args), undefined), env);
   const [started, stops] = [Promise.withResolvers<unknown>(), Promise.withResolvers<void>()];
   const embedder = { started: started.resolve, stops: stops.promise };
   const logger = countingLogger(silentLogger, systemClock);

@@ -54,10 +54,11 @@ test("a cache drops only whole keys that its policy allows, and logs their numbe
 });
 
 test("data that does not fit stops the start, until the policy allows dropping it", async () => {
-  const directory = directoryWith(toRdb(times(5_000, (at) => string(`${at}`, VALUE))));
+  const directory = directoryWith(toRdb(times(6_000, (at) => string(`${at}`, VALUE))));
   const flags = ["--maxmemory", "4mb", "--maxmemory-policy"];
-  const { stderr } = await launch(directory, [...flags, "volatile-lru"]).finished;
-  expect(stderr).toMatch(/raise maxmemory, or .* maxmemory-policy allkeys-lru/);
+  const small = { env: { KVNODE_MAX_MEMORY: "128MiB" } };
+  const { stderr } = await launch(directory, [...flags, "volatile-lru"], small).finished;
+  expect(stderr).toMatch(/raise KVNODE_MAX_MEMORY, or .* maxmemory-policy allkeys-lru/);
   expect(foldersIn(directory, "kvnode-originals")).toEqual([]);
   await using node = await start(directory, [...flags, "allkeys-lru", ...IN_MEMORY]);
   expect(await node.ask("DBSIZE")).toBeWithin(1_000, 1_050);

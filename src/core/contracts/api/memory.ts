@@ -32,6 +32,8 @@ export interface MemoryPressure {
   readonly scope: EvictionScope;
   /** How many more bytes fit in the leader's node. It is negative above the limit. */
   readonly roomBytes: number;
+  /** No longer value fits. It is finite only if the data has a lower limit than the process. */
+  readonly valueBytesMax: number;
   /** Whether the full nodes have room for this many bytes, with this share of their overdraft. */
   fits(bytes: number, overdraftShare: number): boolean;
   /** Counts a refused request and returns its `out_of_memory` error. */

@@ -52,6 +52,8 @@ export interface Engine {
   committed(): void;
   /** Called about twice a second. */
   tick(): void;
+  /** Evicts in the background until the data fits, as far as the policy allows. */
+  memorySettingsChanged(): void;
   /** Replicates the group clock now, even while writes are refused. */
   storeClock(): void;
   /** Refuses the waiting requests whose deadline has passed. */

@@ -89,7 +89,7 @@ export class Cleanup {
   /** Called periodically. The work continues by itself while there is any. */
   tick(): void {
     this.#bytes = this.#leader.replica.bytes;
-    if (this.#isDone) this.#repay(this.#debt);
+    if (this.isDone) this.#repay(this.#debt);
     else this.#writes.wake();
   }
 
@@ -104,7 +104,7 @@ export class Cleanup {
     if (collections.onReleased === this.suspect) collections.onReleased = undefined;
   }
 
-  get #isDone(): boolean {
+  get isDone(): boolean {
     const hasChecked = this.#sweepFrom === undefined && !this.#sweepsAgain;
     return hasChecked && this.#orphans.length + this.#suspects.length === 0;
   }
@@ -118,7 +118,7 @@ export class Cleanup {
     const checked = this.#orphans.length < SUSPECTS_MAX ? this.#findOrphans(limit) : 0;
     // A client that is held back waits for these deletions, so they are no longer background work.
     const deleted = this.#deleteMembers(this.#isHolding && !isOwed ? LARGE_WRITES : limit);
-    if (this.#isDone) this.#repay(this.#debt);
+    if (this.isDone) this.#repay(this.#debt);
     else if (!isOwed) this.#repay(deleted);
     this.#bytes = this.#leader.replica.bytes;
     return Math.max(checked, deleted);

@@ -18,15 +18,14 @@ import type { GroupState } from "./group-state.ts";
 import { awaitedEntry, wholeEntries, wholeEntry } from "./shown-strings.ts";
 
 export class GroupReads {
+  /** Undefined until there is an eviction policy. */
+  cache: GroupCache | undefined;
   readonly #state: GroupState;
   readonly #barriers: ReadBarriers;
-  /** Undefined without eviction. */
-  readonly #cache: GroupCache | undefined;
 
-  constructor(state: GroupState, barriers: ReadBarriers, cache: GroupCache | undefined) {
+  constructor(state: GroupState, barriers: ReadBarriers) {
     this.#state = state;
     this.#barriers = barriers;
-    this.#cache = cache;
   }
 
   /** The reading of the group clock by which this replica judges expiry. */
@@ -50,7 +49,7 @@ export class GroupReads {
   read(key: string): ReadEntry | undefined {
     const entry = this.#state.shown.get(key);
     if (this.flushMarks?.hides(entry)) return undefined;
-    this.#cache?.read(key);
+    this.cache?.read(key);
     const read = readAt(entry, this.#hiddenUpToMs);
     if (read === undefined && entry?.expiresAtMs !== undefined) {
       this.#state.clock.checkExpiry(entry.expiresAtMs);
@@ -68,7 +67,7 @@ export class GroupReads {
   peek(key: string): BodyBytes | undefined {
     if (this.flushMarks !== undefined) return undefined;
     const body = this.#state.shown.peek?.(key);
-    if (body !== undefined) this.#cache?.read(key);
+    if (body !== undefined) this.cache?.read(key);
     const expiresAtMs = body && expiryAt(body.bytes, body.bodyStart);
     return expiresAtMs !== undefined && expiresAtMs <= this.#hiddenUpToMs() ? undefined : body;
   }

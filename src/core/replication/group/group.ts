@@ -51,8 +51,8 @@ export class Group implements Participant {
   readonly #memoryReports: MemoryReports;
   readonly #contact: Contact;
   readonly #loader: SnapshotLoader;
-  /** Undefined without eviction. */
-  readonly #cache: GroupCache | undefined;
+  /** Undefined until there is an eviction policy. */
+  #cache: GroupCache | undefined;
   /** This group's share of `Memory.dataBytes`. */
   #countedBytes = 0;
 
@@ -69,11 +69,8 @@ export class Group implements Participant {
     this.#memoryReports = new MemoryReports(this.#state);
     this.roles = new Roles(this.#state);
     this.#acceptor = new Acceptor(this.#state, this.roles);
-    if (options.memory.eviction !== "none") {
-      this.#cache = new GroupCache(this.#state, () => this.links);
-      this.#state.usageReported = this.#cache.received.bind(this.#cache);
-    }
-    this.reads = new GroupReads(this.#state, this.barriers, this.#cache);
+    this.reads = new GroupReads(this.#state, this.barriers);
+    this.#createCache();
     this.watches = new GroupWatches(this.#state, this.reads.clockMs);
     this.#countMemory();
   }
@@ -218,6 +215,19 @@ export class Group implements Participant {
   storeRecord(): void {
     this.#state.update({ ...this.record });
     this.#state.schedule();
+  }
+
+  memorySettingsChanged(): void {
+    this.#createCache();
+    this.#cache?.review();
+    this.leader?.engine.memorySettingsChanged();
+  }
+
+  #createCache(): void {
+    if (this.#cache !== undefined || this.#state.options.memory.eviction === "none") return;
+    this.#cache = new GroupCache(this.#state, () => this.links);
+    this.#state.usageReported = this.#cache.received.bind(this.#cache);
+    this.reads.cache = this.#cache;
   }
 
   tick(): void {

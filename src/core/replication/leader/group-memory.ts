@@ -81,6 +81,10 @@ export class GroupMemory implements MemoryPressure {
     return this.#own.roomBytes;
   }
 
+  get valueBytesMax(): number {
+    return this.#own.valueBytesMax;
+  }
+
   fits(bytes: number, overdraftShare: number): boolean {
     // Memory is counted once a turn, in which scripts can add far more than the overdraft.
     this.#parts.host.countMemory();

@@ -10,6 +10,7 @@ import type { Logger } from "#base/logging/log.ts";
 import { workBytesOf } from "#base/memory/shares.ts";
 import { memorySize, moreMemory, named } from "#base/terms.ts";
 import type { EvictionPolicy, Evictor, MemoryStatus } from "../../contracts/api/memory.ts";
+import { COUNTED_BYTES_MIN } from "../../entries/counted-bytes.ts";
 import { ALL_DATABASES, type EvictionScope } from "../../entries/keys/databases.ts";
 import type { Replica } from "../../entries/replica.ts";
 
@@ -34,6 +35,8 @@ const SIMILAR_SHARE = 1 / 20;
 export interface MemorySettings {
   /** MAX_MEMORY; undefined for no limit. */
   readonly maxMemoryBytes: number | undefined;
+  /** At most MAX_MEMORY, which it replaces as the limit for data, but not for requests. */
+  readonly dataMemoryBytes?: number | undefined;
   readonly eviction: EvictionPolicy;
   /** Undefined for all. */
   readonly evictionDatabases: readonly number[] | undefined;
@@ -64,14 +67,17 @@ export function overdraftOf(limitBytes: number): number {
 
 export class Memory {
   readonly limited: boolean;
-  readonly limitBytes: number;
+  /** MAX_MEMORY. */
+  readonly processLimitBytes: number;
+  /** What `usedBytes` may reach. It is MAX_MEMORY, unless the data has a lower limit. */
+  limitBytes = 0;
   /** How many `Replica.bytes` fit within the limit. */
-  readonly dataLimitBytes: number;
-  readonly eviction: EvictionPolicy;
-  readonly scope: EvictionScope;
-  readonly evictsByUse: boolean;
+  dataLimitBytes = 0;
+  eviction: EvictionPolicy = "none";
+  scope: EvictionScope;
+  evictsByUse = false;
   /** Whether the node is meant to stay full. */
-  readonly isCache: boolean;
+  isCache = false;
   /** The groups that this process leads, and in a cache, the partitions that it follows. */
   readonly evictors = new Set<Evictor>();
   /** By address, the EVICTION_DATABASES of the nodes that protect more than this one. */
@@ -103,16 +109,30 @@ export class Memory {
     replicas = (): readonly Replica[] => [],
   ) {
     this.limited = settings.maxMemoryBytes !== undefined;
-    this.limitBytes = settings.maxMemoryBytes ?? Number.MAX_SAFE_INTEGER;
-    this.dataLimitBytes = dataLimitOf(this.limitBytes);
-    this.eviction = settings.eviction;
+    this.processLimitBytes = settings.maxMemoryBytes ?? Number.MAX_SAFE_INTEGER;
     this.#databases = settings.evictionDatabases;
-    this.scope = { databases: this.#databases ?? ALL_DATABASES, needsTtl: this.eviction !== "lru" };
-    this.evictsByUse = this.eviction === "lru" || this.eviction === "expiring-lru";
-    this.isCache = this.evictsByUse || (this.eviction !== "none" && this.#databases !== undefined);
+    this.scope = { databases: this.#databases ?? ALL_DATABASES, needsTtl: true };
+    this.setLimit(settings.dataMemoryBytes ?? this.processLimitBytes);
+    this.setEviction(settings.eviction);
     this.#logger = logger;
     this.#residentBytes = residentBytes;
     this.#replicas = replicas;
+  }
+
+  /** After this or `setEviction`, call `Group.memorySettingsChanged`. */
+  setLimit(limitBytes: number): void {
+    const dataBytes = dataLimitOf(limitBytes);
+    this.limitBytes = limitBytes;
+    // If no key fits, even an empty node is full.
+    this.dataLimitBytes = dataBytes < COUNTED_BYTES_MIN ? 0 : dataBytes;
+    this.add(0);
+  }
+
+  setEviction(eviction: EvictionPolicy): void {
+    this.eviction = eviction;
+    this.scope = { ...this.scope, needsTtl: eviction !== "lru" };
+    this.evictsByUse = eviction === "lru" || eviction === "expiring-lru";
+    this.isCache = this.evictsByUse || (eviction !== "none" && this.#databases !== undefined);
   }
 
   /** The `Replica.bytes` of all replicas, including those that are being built. */
@@ -132,7 +152,14 @@ export class Memory {
 
   /** The memory that one request may use while it runs. */
   get workBytesMax(): number {
-    return workBytesOf(this.limitBytes, Math.max(0, this.limitBytes - this.usedBytes));
+    const { processLimitBytes } = this;
+    return workBytesOf(processLimitBytes, Math.max(0, processLimitBytes - this.usedBytes));
+  }
+
+  /** See MemoryPressure. A load has borrowed room beyond the limit. */
+  get valueBytesMax(): number {
+    if (this.limitBytes === this.processLimitBytes) return Number.POSITIVE_INFINITY;
+    return Math.max(this.dataLimitBytes, this.roomBytes);
   }
 
   get status(): MemoryStatus {
@@ -187,8 +214,8 @@ export class Memory {
     this.full = this.#dataBytes >= this.dataLimitBytes;
   }
 
-  /** Adds the overdraft to the room, until the result is disposed of. */
-  borrowOverdraft(bytes = overdraftOf(this.limitBytes)): Disposable {
+  /** Adds this overdraft to the room, until the result is disposed of. */
+  borrowOverdraft(bytes: number): Disposable {
     this.add(-bytes);
     return { [Symbol.dispose]: () => this.add(bytes) };
   }

@@ -51,7 +51,14 @@ export function ownStatus(parts: HttpParts): StatusAnswer {
 function serverFields({ service, stalls, metrics, redis, version: release }: HttpParts) {
   const readiness = readinessFields(service.readiness());
   const time = new Date().toISOString();
-  return { release, time, stalls: stalls?.(), redis, traffic: metrics.traffic(), ...readiness };
+  return {
+    release,
+    time,
+    stalls: stalls?.(),
+    redis: redis?.(),
+    traffic: metrics.traffic(),
+    ...readiness,
+  };
 }
 
 /** The status fields of the native API. */

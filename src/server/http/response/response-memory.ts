@@ -2,7 +2,7 @@
 
 import { refusal } from "#base/errors.ts";
 import type { Budget, Holder } from "#base/memory/budget.ts";
-import { moreMemory } from "#base/terms.ts";
+import { moreProcessMemory } from "#base/terms.ts";
 import { errorAnswer, heldBytesOf, READS, STREAMED } from "./answers.ts";
 
 /** Clients can't be told apart, so each ranks like a Redis client that has had a large reply. */
@@ -126,6 +126,6 @@ function noRoom() {
   return refusal(
     "overloaded",
     "Too many large responses are waiting for their clients to read them; try again soon, or " +
-      `${moreMemory()}.`,
+      `${moreProcessMemory()}.`,
   );
 }

@@ -15,6 +15,7 @@ import {
   listOf,
   MODE,
   NEW_PATH,
+  ONE_OF,
   one,
   parseBind,
   parseOutputLimits,
@@ -35,7 +36,7 @@ export const HONORED = {
   unixsocket: NEW_PATH,
   unixsocketperm: MODE,
   "protected-mode": YES_OR_NO,
-  maxclients: integer(1),
+  maxclients: integer(1, 2 ** 32 - 1),
   timeout: SECONDS,
   "tcp-keepalive": SECONDS,
   "client-output-buffer-limit": parseOutputLimits,
@@ -62,6 +63,7 @@ export const HONORED = {
   dbfilename: FILE_NAME,
   save: parseSaveRules,
   appendonly: YES_OR_NO,
+  appendfsync: choice("everysec", "always", "no"),
   appenddirname: FILE_NAME,
   appendfilename: FILE_NAME,
   "aof-load-truncated": YES_OR_NO,
@@ -136,8 +138,7 @@ export const UNSAFE: Readonly<Record<string, Unsafe>> = {
 
 /**
  * Ignoring them changes no data, no access and no availability. They tune what kvnode does in its
- * own way, or apply only together with an unsafe directive. A write is always synced, so
- * `appendfsync` is among them.
+ * own way, or apply only together with an unsafe directive.
  */
 export const HARMLESS = namesIn(`
   {hash,zset}-max-{listpack,ziplist}-{entries,value} list-max-{listpack,ziplist}-size
@@ -163,7 +164,7 @@ export const HARMLESS = namesIn(`
   tls-{auto-reload-interval,cluster,replication,session-cache-size}
   tls-client-{cert-file,key-file,key-file-pass}
 
-  appendfsync no-appendfsync-on-rewrite auto-aof-rewrite-{min-size,percentage} rdbcompression
+  no-appendfsync-on-rewrite auto-aof-rewrite-{min-size,percentage} rdbcompression
   aof-{disable-auto-gc,load-broken-max-size,rewrite-incremental-fsync,use-rdb-preamble}
   rdb-{del-sync-files,key-save-delay,save-incremental-fsync,version-check} key-load-delay
   loading-process-events-interval-bytes
@@ -194,6 +195,15 @@ export const HARMLESS = namesIn(`
   enable-debug-assert lua-replicate-commands
 `);
 
+/** A harmless directive and its aliases have the same result. */
+export function usualNameOf(name: string): string {
+  return name
+    .replace("ziplist", "listpack")
+    .replace("slave", "replica")
+    .replace("primary", "master")
+    .replaceAll("_", "-");
+}
+
 /** Expands braces as a shell does. */
 function namesIn(text: string): ReadonlySet<string> {
   const expand = (word: string): string[] => {
@@ -221,7 +231,11 @@ function parsePolicy(value: string) {
   const name = value.toLowerCase();
   const nearest = nearestPolicy(name);
   if (nearest !== undefined) return { name, nearest };
-  throw new NotAllowed("expected a policy such as noeviction, allkeys-lru or volatile-ttl");
+  throw new NotAllowed(
+    "expected a policy such as noeviction, allkeys-lru or volatile-ttl",
+    `${ONE_OF} volatile-lru, volatile-lfu, volatile-random, volatile-ttl, allkeys-lru, ` +
+      "allkeys-lfu, allkeys-random, noeviction",
+  );
 }
 
 /** Returns the names in lower case, or undefined for the default. */

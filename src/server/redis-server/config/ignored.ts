@@ -7,6 +7,8 @@ import { BYTES, listOf } from "./values.ts";
 interface Warned {
   /** The values with which it is harmless. */
   readonly unless: RegExp;
+  /** The values that CONFIG SET accepts, if there are more than those. */
+  readonly settable?: RegExp;
   readonly result: string;
   readonly advice: string;
 }
@@ -44,6 +46,8 @@ export const WARNED: Readonly<Record<string, Warned>> = {
   },
   "stop-writes-on-bgsave-error": {
     unless: /^yes$/i,
+    // A failed save alone never stops writes, which is what `no` asks for.
+    settable: /^(yes|no)$/i,
     result: "a node that saves refuses writes while its disk is full or failing",
     advice: 'set save to "" and appendonly to no for a cache that needs no disk',
   },

@@ -38,9 +38,7 @@ export function limitsOf(values: Values, available: AvailableMemory, notes: stri
   if (maxmemory) limits.MAX_MEMORY = memoryFor(maxmemory, available, notes);
   if (maxclients !== undefined) limits.MAX_CONNECTIONS = maxclients;
   if (slowUs !== undefined) limits.SLOWLOG_THRESHOLD = slowUs < 0 ? NEVER_SLOW_MS : slowUs / 1_000;
-  if (scriptMs !== undefined) {
-    limits.SCRIPT_TIMEOUT = Math.min(SCRIPT_MS_MAX, Math.max(SCRIPT_MS, scriptMs || SCRIPT_MS_MAX));
-  }
+  if (scriptMs !== undefined) limits.SCRIPT_TIMEOUT = scriptTimeoutOf(scriptMs);
   if (valueBytes) limits.MAX_VALUE_BYTES = Math.min(valueBytes, VALUE_BYTES_MAX);
   if (valueBytes && valueBytes > VALUE_BYTES_MAX) {
     notes.push(`proto-max-bulk-len is lowered to the maximum, ${formatBytes(VALUE_BYTES_MAX)}.`);
@@ -50,6 +48,17 @@ export function limitsOf(values: Values, available: AvailableMemory, notes: stri
     notes.push(`${policy.name} becomes the nearest policy, ${REDIS_POLICIES[policy.nearest]}.`);
   }
   return limits;
+}
+
+export function scriptTimeoutOf(thresholdMs: number): number {
+  return Math.min(SCRIPT_MS_MAX, Math.max(SCRIPT_MS, thresholdMs || SCRIPT_MS_MAX));
+}
+
+/** On a single node, `maxmemory` limits only the data. It still wins over a lower variable. */
+export function processLimitsOf(limits: Parsed, own: Variables): Parsed {
+  const { MAX_MEMORY: neededBytes = 0, ...others } = limits;
+  if (own.MAX_MEMORY === undefined) return others;
+  return neededBytes > (readBytes(own.MAX_MEMORY) ?? 0) ? limits : others;
 }
 
 /** The default of a single node. It does not follow `maxmemory`, which only limits the data. */

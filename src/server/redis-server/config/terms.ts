@@ -1,12 +1,12 @@
 /** What a node's messages call each setting under this command. */
 
 import type { Terms } from "#base/terms.ts";
-import { dataLimitOf, limitFor } from "#core/replication/resources/memory.ts";
+import { dataLimitOf } from "#core/replication/resources/memory.ts";
 import { availableMemory, defaultOf } from "../../config/max-memory.ts";
 import type { Environment } from "../../config/setting.ts";
 import type { SettingName } from "../../config/table.ts";
 import type { Values } from "./read.ts";
-import { PREFIX, readVariables, type Variables } from "./variables.ts";
+import { namesGroup, PREFIX, readVariables, type Variables } from "./variables.ts";
 
 export const DIRECTIVE_OF: Readonly<Partial<Record<SettingName, keyof Values>>> = {
   HOST: "bind",
@@ -27,19 +27,25 @@ export const DIRECTIVE_OF: Readonly<Partial<Record<SettingName, keyof Values>>> 
   LOG_LEVEL: "loglevel",
 };
 
+/** The terms follow `values`, which CONFIG SET changes. */
 export function termsOf(values: Values, env: Environment, available = availableMemory()): Terms {
   const { own } = readVariables(env);
   const nameOf = (setting: string) =>
     directiveFor(setting as SettingName, values, own) ?? PREFIX + setting;
-  const limit = nameOf("MAX_MEMORY");
-  const countsData = limit === "maxmemory";
-  // `maxmemory` can't exceed the default, which is a share of the available memory.
-  const canGrow = values.maxmemory && limitFor(values.maxmemory) < defaultOf(available).bytes;
+  const countsData = () => nameOf("MAX_MEMORY") === "maxmemory";
   const host = available.source === "physical memory" ? "machine" : "container";
+  const ofProcess = own.MAX_MEMORY ? `raise ${PREFIX}MAX_MEMORY` : `give the ${host} more memory`;
+  function moreMemory(): string {
+    if (!values.maxmemory) return ofProcess;
+    // `maxmemory` can't exceed the default, which is a share of the available memory.
+    const canGrow = values.maxmemory < dataLimitOf(defaultOf(available).bytes);
+    return canGrow ? "raise maxmemory" : `give the ${host} more memory`;
+  }
   return {
     nameOf,
-    countedBytes: (bytes) => (countsData ? dataLimitOf(bytes) : bytes),
-    moreMemory: canGrow || !countsData ? `raise ${limit}` : `give the ${host} more memory`,
+    countedBytes: (bytes) => (countsData() ? dataLimitOf(bytes) : bytes),
+    moreMemory,
+    moreProcessMemory: namesGroup(own) ? moreMemory : () => ofProcess,
   };
 }
 

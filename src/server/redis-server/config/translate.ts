@@ -10,14 +10,20 @@ import type { Parsed, SettingName } from "../../config/table.ts";
 import { DEFAULT_SAVE_RULES, type FileSettings, persists, stopModeOf } from "../file-settings.ts";
 import { clientLimitsOf } from "./clients.ts";
 import { notesOnIgnored } from "./ignored.ts";
-import { limitsOf, SCRIPT_MS, valueLimitOf } from "./limits.ts";
+import { limitsOf, processLimitsOf, SCRIPT_MS, valueLimitOf } from "./limits.ts";
 import { accessOf, bindOf, DEFAULT_PORT, networkOf, placesOf } from "./network.ts";
 import { parametersOf } from "./parameters.ts";
 import type { RedisConfig } from "./read.ts";
 import { DIRECTIVE_OF } from "./terms.ts";
 import { tlsPolicyOf } from "./tls.ts";
 import { usersOf } from "./users.ts";
-import { isProtectedByDefault, PREFIX, readVariables, type Variables } from "./variables.ts";
+import {
+  isProtectedByDefault,
+  namesGroup,
+  PREFIX,
+  readVariables,
+  type Variables,
+} from "./variables.ts";
 
 const LOG_LEVELS = {
   debug: "debug",
@@ -31,25 +37,23 @@ export interface Translation extends ReadSettings {
   readonly settings: GroupNodeSettings;
   readonly files: FileSettings;
   readonly isMember: boolean;
+  readonly values: RedisConfig["values"];
 }
 
 /** Throws SettingError. */
 export function translate(config: RedisConfig, env: Environment, terminal = false): Translation {
   const { values } = config;
   const { own, misspelled } = readVariables(env);
-  const isMember = Boolean(own.MEMBERS ?? own.FOLLOWERS) || /follower/i.test(own.ROLE ?? "");
+  const isMember = namesGroup(own);
   const opensHttp = isMember || own.PORT !== undefined;
   const files = { ...filesOf(values), hasMaxMemory: Boolean(values.maxmemory || own.MAX_MEMORY) };
   const notes = notesOnIgnored(config.ignored);
+  const limits = limitsOf(values, availableMemory(), notes);
   const preset = {
     ...networkOf(values, own, isMember),
-    ...limitsOf(values, availableMemory(), notes),
+    ...(isMember ? limits : processLimitsOf(limits, own)),
     ...othersOf(values, own, { files, isMember }),
   };
-  for (const name of Object.keys(preset).filter((each) => each in own) as SettingName[]) {
-    const directive = DIRECTIVE_OF[name];
-    notes.push(`KVNODE_${name} has no effect, because ${directive} is set: remove one of them.`);
-  }
   const defaults = { ...defaultsOf(env, opensHttp), ...(!isMember && valueLimitOf(own)) };
   const read = readSettings({ env: { ...defaults, ...own }, prefix: PREFIX, preset, terminal });
   const { settings: node } = read;
@@ -92,16 +96,26 @@ export function translate(config: RedisConfig, env: Environment, terminal = fals
       ...clientLimitsOf(values, node, notes),
       redisPlaces: places,
       redisParameters: parameters,
+      dataMemoryBytes: limits.MAX_MEMORY ?? node.maxMemoryBytes,
       reportedMemory: "data",
     },
     described: {
       ...(opensHttp ? read.described : withoutHttp(read.described)),
       DISABLED_COMMANDS: disabledCommands.join() || "none",
     },
-    ignored: [...notes, ...read.ignored, ...misspelled],
+    ignored: [...notes, ...notesOnOverridden(preset, own), ...read.ignored, ...misspelled],
     files,
     isMember,
+    values,
   };
+}
+
+function notesOnOverridden(preset: Parsed, own: Variables): string[] {
+  const names = Object.keys(preset).filter((name) => name in own) as SettingName[];
+  return names.map(
+    (name) =>
+      `KVNODE_${name} has no effect, because ${DIRECTIVE_OF[name]} is set: remove one of them.`,
+  );
 }
 
 function filesOf(values: RedisConfig["values"]): FileSettings {

@@ -6,6 +6,8 @@ import { NotAllowed, parseChoice } from "../../config/setting.ts";
 import type { SaveRule } from "../file-settings.ts";
 import { toText } from "./syntax.ts";
 
+export const ONE_OF = "argument(s) must be one of the following:";
+
 export type Parse<T> = (values: readonly string[]) => T;
 
 export function one<T>(parse: (value: string) => T): Parse<T> {
@@ -28,7 +30,12 @@ export function listOf(values: readonly string[]): string[] {
 }
 
 export function choice<const T extends string>(...words: T[]): Parse<T> {
-  return one(parseChoice(words));
+  return one((value) => {
+    const word = words.find((each) => each === value.toLowerCase());
+    if (word !== undefined) return word;
+    const list = words.join(", ");
+    throw new NotAllowed(`expected one of ${list}`, `${ONE_OF} ${list}`);
+  });
 }
 
 export const BYTES = one(String);
@@ -38,14 +45,22 @@ export const YES_OR_NO = one((value) => parseChoice(["yes", "no"])(value) === "y
 export const SIZE = one((value) => {
   const bytes = readRedisBytes(value);
   if (bytes !== undefined) return bytes;
-  throw new NotAllowed("expected a whole number with an optional unit, such as 256mb");
+  throw new NotAllowed(
+    "expected a whole number with an optional unit, such as 256mb",
+    "argument must be a memory value",
+  );
 });
 
 export function integer(least: number, most = Number.MAX_SAFE_INTEGER): Parse<number> {
   return one((value) => {
     const number = /^-?\d+$/.test(value) ? Number(value) : Number.NaN;
     if (number >= least && number <= most) return number;
-    throw new NotAllowed(`expected a whole number from ${least} to ${most}`);
+    throw new NotAllowed(
+      `expected a whole number from ${least} to ${most}`,
+      Number.isNaN(number)
+        ? "argument couldn't be parsed into an integer"
+        : `argument must be between ${least} and ${most} inclusive`,
+    );
   });
 }
 
@@ -71,7 +86,10 @@ export function parseSaveRules(values: readonly string[]): SaveRule[] {
   const rules: SaveRule[] = [];
   for (let at = 0; at < numbers.length; at += 2) {
     if (!/^0*[1-9]\d* \d+$/.test(`${numbers[at]} ${numbers[at + 1]}`)) {
-      throw new NotAllowed('expected pairs of seconds and changes, such as 60 1, or "" for none');
+      throw new NotAllowed(
+        'expected pairs of seconds and changes, such as 60 1, or "" for none',
+        "Invalid save parameters",
+      );
     }
     rules.push({ seconds: Number(numbers[at]), changes: Number(numbers[at + 1]) });
   }

@@ -35,6 +35,10 @@ export function readVariables(env: Environment): { own: Variables; misspelled: r
   return { own, misspelled: misspelledVariables(Object.fromEntries(others), PREFIX) };
 }
 
+export function namesGroup(own: Variables): boolean {
+  return Boolean(own.MEMBERS ?? own.FOLLOWERS) || /follower/i.test(own.ROLE ?? "");
+}
+
 /** The default of `protected-mode`, which an image turns off. */
 export function isProtectedByDefault(env: Environment): boolean {
   const word = cleanValue(env.KVNODE_PROTECTED_MODE ?? "").toLowerCase();

@@ -1,5 +1,5 @@
 /** Why a node can't hold what Redis's files have, and what its operator can do about it. */
-import { moreMemory, named } from "#base/terms.ts";
+import { moreProcessMemory, named } from "#base/terms.ts";
 import { VALUE_BYTES_MAX } from "#base/value-bytes.ts";
 import { RedisFileError, type UnsupportedRecord } from "../../redis-files/records.ts";
 
@@ -8,7 +8,8 @@ const SHOWN_KEY_BYTES = 512;
 export function noRoom(): RedisFileError {
   return new RedisFileError(
     "has more data than fits in memory",
-    `${moreMemory()}, or if it is only a cache, set maxmemory and maxmemory-policy allkeys-lru`,
+    `${moreProcessMemory()}, or if it is only a cache, set maxmemory and maxmemory-policy ` +
+      "allkeys-lru",
   );
 }
 

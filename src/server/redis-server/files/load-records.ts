@@ -1,7 +1,7 @@
 /** Chooses the records that a load keeps, and writes them; see ../DESIGN.md. */
 import type { TimeSlice } from "#base/scheduling/time-slice.ts";
 import type { Proposer } from "#core/contracts/interfaces/proposer.ts";
-import { overdraftOf } from "#core/replication/resources/memory.ts";
+import { dataLimitOf, overdraftOf } from "#core/replication/resources/memory.ts";
 import {
   hasExpired,
   type LibraryRecord,
@@ -47,8 +47,10 @@ export class RecordLoad {
   /** Writes all that may not be dropped, and measures the rest. Throws RedisFileError. */
   async writeRequired(records: RecordSteps<unknown>): Promise<void> {
     const { server, node, slice } = this.#parts;
-    // The file of a full node, kvnode or Redis, is a little above the limit.
-    using _overdraft = node.memory.borrowOverdraft();
+    const { processLimitBytes, dataLimitBytes } = node.memory;
+    // Like Redis, it loads more than `maxmemory`. A full node's file is even above MAX_MEMORY.
+    const mostBytes = dataLimitOf(processLimitBytes) + overdraftOf(processLimitBytes);
+    using _overdraft = node.memory.borrowOverdraft(mostBytes - dataLimitBytes);
     for (const record of records) {
       if (slice.over) await slice.next();
       if (record?.kind === "library") {
@@ -71,7 +73,7 @@ export class RecordLoad {
     const fitsWhole = leader.replica.bytes + this.#evictableBytes <= mostBytes;
     const limitBytes = fitsWhole ? mostBytes : memory.dataLimitBytes;
     // The sizes are estimates, and the engine must not refuse the rest of a key.
-    using _room = memory.borrowOverdraft(memory.limitBytes);
+    using _room = memory.borrowOverdraft(memory.processLimitBytes);
     const largeKeys = this.#largeKeys.values();
     let usedBytes = leader.replica.bytes;
     let isKept = false;

@@ -50,6 +50,8 @@ function newHistory(): History {
 export class Saves {
   /** Why the files may lack writes after `end`. */
   failure: string | undefined;
+  /** `save`, which CONFIG SET may change. Whether the node has a data directory stays as it is. */
+  rules: readonly SaveRule[];
   readonly #parts: SavesParts;
   /** How many keys clients have written. */
   #changes: number;
@@ -70,6 +72,7 @@ export class Saves {
   constructor(parts: SavesParts) {
     this.#parts = parts;
     const { files, ledger, node } = parts;
+    this.rules = files.saveRules;
     // After a crash, the number is unknown.
     this.#changes = FORMATS.some((format) => ledger.covers(format)) || !persists(files) ? 0 : 1;
     node.clock.scheduler.checks.every(node.clock, CHECK_EVERY_MS, () => this.#checkRules());
@@ -131,8 +134,8 @@ export class Saves {
 
   /** Redis saves after FLUSHALL, so that a stop without a save does not bring the keys back. */
   async flushedAll(): Promise<void> {
-    const { files, leader } = this.#parts;
-    if (files.saveRules.length === 0 || this.hasJoinedGroup) return;
+    const { leader } = this.#parts;
+    if (this.rules.length === 0 || this.hasJoinedGroup) return;
     if (this.#isFlushed && this.#queue.length === 0) return;
     const [changes, isEmpty] = [this.#changes, leader.replica.keys === 0];
     const failure = await this.save("foreground", ["rdb"]);
@@ -155,7 +158,7 @@ export class Saves {
   async end(signal: NodeJS.Signals | undefined): Promise<void> {
     const { files, ledger } = this.#parts;
     this.#stopMode ??= (signal && files.stopModes[signal]) ?? "default";
-    const discards = this.#stopMode === "nosave" && !files.appendOnly;
+    const discards = !this.#writesRdb(this.#stopMode) && !files.appendOnly;
     this.failure = await this.#saveLast(this.#stopMode);
     try {
       if (this.hasJoinedGroup) await this.#recordMembership();
@@ -169,8 +172,13 @@ export class Saves {
   #saveLast(mode: StopMode): Promise<string | undefined> {
     this.#canceling.abort(new SaveError("The save was canceled, because the node is stopping."));
     this.#canceling = new AbortController();
-    const writesRdb = mode === "default" ? persists(this.#parts.files) : mode === "save";
-    return this.save("last", this.hasJoinedGroup ? [] : this.#formats(writesRdb));
+    return this.save("last", this.hasJoinedGroup ? [] : this.#formats(this.#writesRdb(mode)));
+  }
+
+  /** As in Redis, a stop after saving was turned off is the same as SHUTDOWN NOSAVE. */
+  #writesRdb(mode: StopMode): boolean {
+    if (mode !== "default") return mode === "save";
+    return persists({ ...this.#parts.files, saveRules: this.rules });
   }
 
   async #recordMembership(): Promise<void> {
@@ -197,7 +205,7 @@ export class Saves {
     const { rdb, aof } = this.#history;
     if (this.hasJoinedGroup) {
       this.#last = this.#last.then(() => this.#recordMembership()).catch(() => {});
-    } else if (isDue(rdb, files.saveRules)) void this.save("background");
+    } else if (isDue(rdb, this.rules)) void this.save("background");
     else if (files.appendOnly && isDue(aof, DEFAULT_SAVE_RULES)) void this.save("rewrite");
   }
 
@@ -246,7 +254,7 @@ export class Saves {
     const { files, ledger } = this.#parts;
     const found = await Promise.all(formats.map((format) => find(files, format)));
     // Redis would not write the RDB file then, so an operator may have put a backup in its place.
-    const sparesRdb = files.saveRules.length === 0 && this.#stopMode !== "save";
+    const sparesRdb = this.rules.length === 0 && this.#stopMode !== "save";
     return formats.filter((format, at) => {
       if (ledger.owns(found[at])) return !this.#isSaved(format);
       return !(format === "rdb" && sparesRdb && found[at] !== undefined);

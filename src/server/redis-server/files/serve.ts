@@ -8,18 +8,22 @@ import type { Logger } from "#base/logging/log.ts";
 import { catchStopSignals } from "#base/stop-signals.ts";
 import { type GroupChange, StorageError } from "#core/contracts/interfaces/storage.ts";
 import { clockOriginOf, inheritClockOrigin } from "#core/engine/wall-clock.ts";
+import { overdraftOf } from "#core/replication/resources/memory.ts";
 import { lockDirectory } from "#core/storage/directory-lock.ts";
 import { removeLeftovers } from "#core/storage/leftovers.ts";
 import type { GroupNodeSettings } from "../../config/settings.ts";
 import { addCommands } from "../../redis/commands/table/table.ts";
 import type { Extension, ExtensionParts } from "../../serving/extension.ts";
+import { followDataLimit } from "../../serving/garbage.ts";
 import { serveGroupNode } from "../../serving/group-node.ts";
 import type { ServeInput } from "../../serving/process.ts";
+import type { Translation } from "../config/translate.ts";
 import { type FileSettings, persists } from "../file-settings.ts";
 import { failedLoad } from "./choices.ts";
 import { commandsFor } from "./commands.ts";
 import { explain } from "./errors.ts";
 import { formatOf } from "./found.ts";
+import { LiveConfig } from "./live-config.ts";
 import { load } from "./load.ts";
 import { prepareMember } from "./member.ts";
 import { draftsIn } from "./save.ts";
@@ -40,7 +44,7 @@ import { whyOlderThanSave } from "./survey.ts";
 export async function serveWithFiles(
   input: ServeInput<GroupNodeSettings>,
   files: FileSettings,
-  { isMember }: { readonly isMember: boolean },
+  { isMember, values }: Pick<Translation, "isMember" | "values">,
 ): Promise<void> {
   const { configured, logger } = input;
   const refuse = (error: unknown): never => {
@@ -61,7 +65,8 @@ export async function serveWithFiles(
     return await serveGroupNode(input, member);
   }
   try {
-    const failure = await serveAlone(input, { files, logger, stack, refuse, signal: () => signal });
+    const parts = { files, values, logger, stack, refuse, signal: () => signal };
+    const failure = await serveAlone(input, parts);
     if (failure !== undefined) throw new CommandError(`Redis's files lack writes. ${failure}`);
   } finally {
     // If this fails, the next start repeats the recovery.
@@ -105,7 +110,7 @@ function lock(files: FileSettings, nodeId: string): () => void {
   return lockDirectory(directory, nodeId, makeRoom).release;
 }
 
-interface Parts {
+interface Parts extends Pick<Translation, "values"> {
   readonly files: FileSettings;
   readonly start: Start;
   readonly logger: Logger;
@@ -120,6 +125,7 @@ class NodeWithFiles implements Extension {
   readonly #staging = new StagingStorage();
   /** Undefined until clients are served. */
   #saves: Saves | undefined;
+  #config: LiveConfig | undefined;
 
   constructor(parts: Parts) {
     this.#parts = parts;
@@ -137,6 +143,7 @@ class NodeWithFiles implements Extension {
   readonly wrote: Extension["wrote"] = (writes) => this.#saves?.wrote(writes);
   readonly redis = {
     persistence: () => this.#saves?.info ?? {},
+    configuration: () => this.#config,
     flushedAll: async () => await this.#saves?.flushedAll(),
   };
 
@@ -159,10 +166,11 @@ class NodeWithFiles implements Extension {
   };
 
   async start(parts: ExtensionParts): Promise<void> {
-    const { files, start, logger, stack, refuse } = this.#parts;
+    const { files, values, start, logger, stack, refuse } = this.#parts;
     const { ledger, survey, loads, source } = start;
     const leader = await unlessAborted(parts.stopping, leaderOf(parts));
     const shared = { ...parts, files, leader, logger };
+    followDataLimit(parts.garbage, parts.node, parts.server.budgets);
     try {
       if (loads) {
         const origin = source && (await load({ ...shared, staging: this.#staging, found: source }));
@@ -178,6 +186,8 @@ class NodeWithFiles implements Extension {
       // Without a marker, Redis would miss the coming writes in silence.
       if (failure && files.appendOnly) throw new CommandError(failure, EXIT.temporary);
       stack.defer(addCommands(commandsFor(this.#saves)));
+      this.#config = new LiveConfig({ ...parts, values, saves: this.#saves });
+      if (values.maxmemory) evictExcess(parts);
     } catch (error) {
       if (error === parts.stopping.reason) throw error;
       refuse(error instanceof UsageError ? failedLoad(error, survey) : error);
@@ -187,6 +197,11 @@ class NodeWithFiles implements Extension {
   async end(): Promise<void> {
     await this.#saves?.end(this.#parts.signal());
   }
+}
+
+/** The last run may have had a higher limit. As in a load, data within the overdraft stays. */
+function evictExcess({ node: { memory, group } }: ExtensionParts): void {
+  if (-memory.roomBytes > overdraftOf(memory.limitBytes)) group.memorySettingsChanged();
 }
 
 async function leaderOf({ node }: ExtensionParts) {

@@ -1,6 +1,7 @@
 /** Writes a snapshot as RDB files, in steps between which clients are served. */
 import type { FileHandle } from "node:fs/promises";
 import { writeBack } from "#base/files/drive.ts";
+import { moreProcessMemory } from "#base/terms.ts";
 import type { Proposer } from "#core/contracts/interfaces/proposer.ts";
 import { RdbWriter, type RdbWriterOptions } from "../../redis-files/rdb/write.ts";
 import type { ExtensionParts } from "../../serving/extension.ts";
@@ -13,7 +14,7 @@ const WRITE_BYTES = 1024 * 1024;
 const SYNC_BYTES = 4 * 1024 * 1024;
 /** The garbage from encoding one byte. */
 const GARBAGE = 6;
-/** As the replaced entries reach these shares of MAX_MEMORY, a save stops resting, and gives up. */
+/** As the replaced entries reach these shares of the limits, a save stops resting, and gives up. */
 const KEPT_SHARE = { hurrying: 1 / 32, most: 1 / 4 };
 
 export interface WritingParts extends Pick<ExtensionParts, "node" | "garbage"> {
@@ -55,9 +56,9 @@ export async function writeSnapshot(
     if (record !== undefined) writer.add(record, snapshot.shape);
     if (!slice.over) continue;
     if (encoded >= written + WRITE_BYTES) await flush();
-    const keptShare = snapshot.keptBytes / node.memory.limitBytes;
-    if (keptShare > KEPT_SHARE.hurrying) slice = hurried;
-    if (keptShare > KEPT_SHARE.most) throw new SaveError(TOO_MANY_CHANGES);
+    const { limitBytes, processLimitBytes } = node.memory;
+    if (snapshot.keptBytes > KEPT_SHARE.hurrying * limitBytes) slice = hurried;
+    if (snapshot.keptBytes > KEPT_SHARE.most * processLimitBytes) throw tooManyChanges();
     await slice.next();
   }
   const { header } = writer.end();
@@ -66,9 +67,12 @@ export async function writeSnapshot(
   return written;
 }
 
-const TOO_MANY_CHANGES =
-  "So much data changed during the save that its earlier values do not fit in memory; " +
-  "save again, or raise `maxmemory`.";
+function tooManyChanges(): SaveError {
+  return new SaveError(
+    "So much data changed during the save that its earlier values do not fit in memory; " +
+      `save again, or ${moreProcessMemory()}.`,
+  );
+}
 
 async function writeAll(files: readonly FileHandle[], chunks: Buffer[], position: number) {
   const bytes = Buffer.concat(chunks);

@@ -131,11 +131,11 @@ export class RedisListener {
   }
 
   #closeIdle(): void {
-    const { clock, redisIdleSeconds } = this.#server;
-    if (redisIdleSeconds === 0) return;
+    const { clock, clientLimits } = this.#server;
+    if (clientLimits.idleSeconds === 0) return;
     const nowMs = clock.nowMs();
     // What clients have sent during a stall is still unread, so only the previous check counts.
-    const cutoffMs = this.#idleCheckedAtMs - redisIdleSeconds * 1_000;
+    const cutoffMs = this.#idleCheckedAtMs - clientLimits.idleSeconds * 1_000;
     this.#idleCheckedAtMs = nowMs;
     for (const connection of this.#connections) {
       if (connection.idleSinceMs(nowMs) <= cutoffMs) connection.kill();
@@ -206,14 +206,14 @@ export class RedisListener {
   }
 
   #accept(socket: Socket<Data>, isPlain: boolean, socketPath: string | undefined): void {
-    const { clients, counts, maxConnections, budgets } = this.#server;
+    const { clients, counts, clientLimits, budgets } = this.#server;
     // A client that never reads must not keep a stopped node's process alive.
     socket.unref();
     socket.timeout(Math.ceil(this.#options.idleTimeoutMs / 1_000));
     const handle = "fd" in socket ? Number(socket.fd) : -1;
     const isReserved = handle >= FIRST_RESERVED;
     const isDenied = this.#isDenied(socket, socketPath);
-    if (clients.size >= maxConnections || isReserved || isDenied) {
+    if (clients.size >= clientLimits.connectionsMax || isReserved || isDenied) {
       counts.refused += 1;
       // With TLS, the error follows the handshake, for which a client could take very long.
       if (isPlain) socket.end(isDenied ? DENIED : FULL);

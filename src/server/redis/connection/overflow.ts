@@ -4,13 +4,13 @@
  * later ones, so that none runs outside its MULTI or its database.
  */
 
-import { moreMemory } from "#base/terms.ts";
+import { moreProcessMemory } from "#base/terms.ts";
 import type { Output } from "../resp/outbox.ts";
 import { type Parser, ProtocolError } from "../resp/parser.ts";
 
 const refusal = () =>
   "-ERR The pipeline does not fit into memory, so this command was not applied; send fewer " +
-  `commands before you read the replies, or ${moreMemory()}.\r\n`;
+  `commands before you read the replies, or ${moreProcessMemory()}.\r\n`;
 const REFUSALS_AT_ONCE = 512;
 
 export class Overflow {

@@ -20,7 +20,8 @@ import { Variables } from "./variables.ts";
 const LOGGED = { lines: 16, bytes: 1_024 };
 
 export interface ScriptsParts extends ShareSettings {
-  readonly scriptTimeoutMs: number;
+  /** CONFIG SET may change it. */
+  scriptTimeoutMs: number;
   readonly scriptMemoryBytes: number;
   readonly peers: Peers;
   readonly clock: ProcessClock;

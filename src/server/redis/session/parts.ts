@@ -26,6 +26,15 @@ export interface LoadingState {
   info(): Readonly<Record<string, string | number>>;
 }
 
+/** The parameters of a node on which CONFIG SET can change them. Names are in lower case. */
+export interface Configuration {
+  /** What CONFIG GET reports instead of the values of the start. */
+  readonly parameters: Readonly<Record<string, string | number>>;
+  has(name: string): boolean;
+  /** Returns a function that makes the change, and can't fail. Throws NotAllowed. */
+  prepare(name: string, value: string): () => void;
+}
+
 /** A leader runs commands with these, even if it has no Redis port. */
 export interface LeaderCommandParts {
   /** Accepts any key, and forwards the request if another node is the leader. */
@@ -53,7 +62,8 @@ export interface LeaderCommandParts {
   /** Undefined unless DISABLED_COMMANDS is set. */
   readonly isDisabled: ((args: Args) => boolean) | undefined;
   readonly maxValueBytes: number;
-  readonly maxConnections: number;
+  /** CONFIG SET may change them. With 0 seconds, an idle connection stays open. */
+  readonly clientLimits: { connectionsMax: number; idleSeconds: number };
   readonly budgets: Budgets;
   readonly durable: boolean;
   /** The fields of INFO that describe Redis's files, if the node writes those. */
@@ -72,7 +82,7 @@ export interface RedisParts extends LeaderCommandParts {
   /** Undefined if access control is off. */
   readonly access: Pick<Access, "tokens" | "authFailures"> | undefined;
   readonly maxMemoryBytes: number;
-  readonly redisIdleSeconds: number;
+  readonly configuration?: (() => Configuration | undefined) | undefined;
   /** Called with the size of each chunk of input, and of each large reply. */
   madeGarbage(bytes: number): void;
 }

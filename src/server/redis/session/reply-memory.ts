@@ -7,7 +7,7 @@
 import { refusal } from "#base/errors.ts";
 import type { Budget, Holder } from "#base/memory/budget.ts";
 import type { Account } from "#base/scheduling/scheduler.ts";
-import { moreMemory } from "#base/terms.ts";
+import { moreProcessMemory } from "#base/terms.ts";
 import { TOUCHED_BYTES_MAX } from "#core/contracts/requests/transaction.ts";
 import type { RedisParts } from "./parts.ts";
 
@@ -77,7 +77,7 @@ export class ReplyRoom implements Holder {
       throw refusal(
         "overloaded",
         "Large replies that other clients have not read leave no memory for this one; try again, " +
-          `request less at once, or ${moreMemory()}.`,
+          `request less at once, or ${moreProcessMemory()}.`,
       );
     }
     this.#isReserved = true;

@@ -37,6 +37,7 @@ export class ManualLeader implements Proposer {
     roomBytes: Number.POSITIVE_INFINITY,
     fits: () => false,
     refuse: () => refusal("out_of_memory", "The group is full."),
+    valueBytesMax: Number.POSITIVE_INFINITY,
     evicted: () => {},
     expired: () => {},
     otherEvictors: () => [],

@@ -56,6 +56,19 @@ test("values may have 64 MiB if the memory allows that, whatever maxmemory is", 
   expect(valueLimitOf({}, container)).toEqual({ MAX_VALUE_BYTES: String(64 * MIB) });
 });
 
+test("maxmemory lowers the limits of requests only on a member", () => {
+  const limitsWith = (args: string, env = {}) => {
+    const { maxMemoryBytes, pendingBytes } = run(args, env).settings;
+    return { maxMemoryBytes, pendingBytes };
+  };
+  expect(limitsWith("--maxmemory 100mb")).toEqual(limitsWith(""));
+  const lowered = { maxMemoryBytes: 252 * MIB, pendingBytes: 15.75 * MIB };
+  expect(limitsWith("--maxmemory 100mb --bind 127.0.0.1", { KVNODE_ROLE: "follower" })).toEqual(
+    lowered,
+  );
+  expect(limitsWith("--maxmemory 100mb", { KVNODE_MAX_MEMORY: "128MiB" })).toEqual(lowered);
+});
+
 describe("the syntax", () => {
   test.each([
     [`  a\t"b c"  'd e' ""`, ["a", "b c", "d e", ""]],
@@ -184,7 +197,7 @@ test("optional certificates leave a node open, unless a variable requires them",
 });
 
 test.each<[Args, string, string?]>([
-  [["--appendfsync", "everysec --requirepass plum"], "one word"],
+  [["--hz", "10 --requirepass plum"], "one word"],
   [["--oom-score-adj-values", "0 1 2 --requirepass plum"], "three numbers"],
   [["--latency-tracking-info-percentiles 50 --requirepass plum"], "percentiles"],
   [["--client-output-buffer-limit normal 0 0 0 --requirepass plum"], "a class"],

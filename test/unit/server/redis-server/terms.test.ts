@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { silentLogger } from "#base/logging/log.ts";
 import { RecentEvents } from "#base/logging/recent-events.ts";
-import { named, useTerms } from "#base/terms.ts";
+import { moreProcessMemory, named, useTerms } from "#base/terms.ts";
 import { checkValueBytes } from "#core/contracts/requests/transaction.ts";
 import { limitFor, Memory } from "#core/replication/resources/memory.ts";
 import type { Environment } from "#server/config/setting.ts";
@@ -43,6 +43,15 @@ test.each([
   const maxMemoryBytes = limitFor(100 * MIB);
   const settings = { maxMemoryBytes, eviction: "none", evictionDatabases: undefined } as const;
   expect(new Memory(settings, silentLogger).refuse("a").message).toEndWith(advice);
+});
+
+test.each([
+  [{}, "give the container more memory"],
+  [{ KVNODE_MAX_MEMORY: "512MiB" }, "raise KVNODE_MAX_MEMORY"],
+  [{ KVNODE_MEMBERS: "a,b,c" }, "raise maxmemory"],
+])("with maxmemory and %j, the advice for a large request is to %s", (env, advice) => {
+  using _terms = configured("--maxmemory 100mb", env);
+  expect(moreProcessMemory()).toBe(advice);
 });
 
 test("the refusal of a value names the directive only if raising it would help", () => {

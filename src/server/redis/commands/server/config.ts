@@ -1,4 +1,7 @@
-/** CONFIG. Only `notify-keyspace-events` can change, and every partition stores its own copy. */
+/**
+ * CONFIG. Every node can change `notify-keyspace-events`, of which each partition stores a copy.
+ * Other parameters change only on a node that has a Configuration.
+ */
 
 import { readRedisBytes } from "#base/bytes.ts";
 import { KvError } from "#base/errors.ts";
@@ -10,10 +13,12 @@ import { transactionOf } from "#core/contracts/requests/transaction.ts";
 import { EVENT_FLAGS_KEY } from "#core/engine/key-events.ts";
 import type { View } from "#core/engine/view.ts";
 import { DATABASES } from "#core/entries/keys/databases.ts";
+import { NotAllowed } from "../../../config/setting.ts";
 import { syntaxError } from "../../resp/errors.ts";
 import type { Args } from "../../resp/parser.ts";
 import { bulk, fail, map, OK, type Reply } from "../../resp/reply.ts";
 import type { Client, Session } from "../../session/client.ts";
+import type { Configuration } from "../../session/parts.ts";
 import { auditOf } from "../keys/flush.ts";
 import { atNode, inGroup } from "../toolkit/shapes.ts";
 import { policyOf, resetStatistics } from "./info.ts";
@@ -40,7 +45,7 @@ export const CONFIG = inGroup("server", {
     ...atNode(-3, get, { evaluate }),
   },
   "config|set": {
-    summary: "Sets notify-keyspace-events at all nodes.",
+    summary: "Changes settings. In a group, it changes only notify-keyspace-events.",
     syntax: "parameter value [parameter value ...]",
     since: "2.0.0",
     level: 5,
@@ -61,10 +66,10 @@ function settingsOf({ server, database }: Client): Record<string, string | numbe
     appendonly: server.durable ? "yes" : "no",
     appendfsync: "always",
     databases: DATABASES,
-    timeout: server.redisIdleSeconds,
+    timeout: server.clientLimits.idleSeconds,
     maxmemory: server.reportedBytes(memory?.limitBytes ?? 0),
     "maxmemory-policy": policyOf(memory, database),
-    maxclients: server.maxConnections,
+    maxclients: server.clientLimits.connectionsMax,
     "proto-max-bulk-len": server.maxValueBytes,
     port: server.port,
     "cluster-enabled": "no",
@@ -72,12 +77,14 @@ function settingsOf({ server, database }: Client): Record<string, string | numbe
     "slowlog-log-slower-than": Math.round(server.slowLog.thresholdMs * 1_000),
     "slowlog-max-len": SLOW_REQUESTS_KEPT,
     ...server.redisParameters,
+    ...server.configuration?.()?.parameters,
   };
 }
 
 /** Whether Redis would read `value` as the current one. */
 function isCurrent(name: string, value: string, current: string | number | undefined): boolean {
   if (current === undefined) return false;
+  if (value === current) return true;
   if (SIZES.includes(name)) return readRedisBytes(value) === current;
   if (PATHS.test(name)) return value.replace(/(?<=.)\/$/, "") === current;
   const words = value.toLowerCase().trim().split(/\s+/);
@@ -96,30 +103,62 @@ async function get(args: Args, client: Client): Promise<Reply> {
 }
 
 /** Set-up scripts set what they rely on, so a read-only parameter accepts its current value. */
-function set(args: Args, client: Client): Reply | Promise<Reply> {
-  if (args.length % 2 === 1) throw syntaxError();
+async function set(args: Args, client: Client): Promise<Reply> {
+  const configuration = client.server.configuration?.();
+  const wanted = pairsOf(args, configuration);
   const settings = new Map(Object.entries(settingsOf(client)));
-  const wanted = new Map<string, string>();
-  for (let at = 2; at < args.length; at += 2) {
-    const [name = "", value = ""] = [args[at]?.toLowerCase(), args[at + 1]];
-    if (wanted.has(name)) {
-      fail(`CONFIG SET failed (possibly related to argument '${args[at]}') - duplicate parameter`);
-    }
-    if (name !== NOTIFY && !isCurrent(name, value, settings.get(name))) {
-      fail(`CONFIG SET changes only ${NOTIFY}; set other parameters when the node starts.`);
-    }
-    wanted.set(name, value);
-  }
+  const changed = [...wanted].filter(
+    ([name, value]) => name !== NOTIFY && !isCurrent(name, value, settings.get(name)),
+  );
+  const changes = changed.map(([name, value]) => prepare(name, value, configuration));
   const letters = wanted.get(NOTIFY);
-  return letters === undefined ? OK : setEventFlags(letters, client);
+  // Only this change can still fail, so it comes first.
+  if (letters !== undefined) await setEventFlags(letters, client);
+  if (changes.length === 0) return OK;
+  for (const apply of changes) apply();
+  // These values include no password.
+  const shown = settingsOf(client);
+  const asked = Object.fromEntries(changed.map(([name]) => [name, shown[name] ?? "(not shown)"]));
+  auditOf("CONFIG SET", client, asked)();
+  return OK;
 }
 
-async function setEventFlags(letters: string, client: Client): Promise<Reply> {
+/** As in Redis, all names are checked before any value. */
+function pairsOf(args: Args, configuration: Configuration | undefined): Map<string, string> {
+  if (args.length % 2 === 1) throw syntaxError();
+  const pairs = new Map<string, string>();
+  for (let at = 2; at < args.length; at += 2) {
+    const [written = "", value = ""] = [args[at], args[at + 1]];
+    const name = written.toLowerCase();
+    if (configuration?.has(name) === false) {
+      fail(`Unknown option or number of arguments for CONFIG SET - '${written}'`);
+    }
+    if (pairs.has(name)) refuse(written, "duplicate parameter");
+    pairs.set(name, value);
+  }
+  return pairs;
+}
+
+function prepare(name: string, value: string, configuration: Configuration | undefined) {
+  if (configuration === undefined) {
+    fail(`CONFIG SET changes only ${NOTIFY} here; set other parameters when the node starts.`);
+  }
+  try {
+    return configuration.prepare(name, value);
+  } catch (error) {
+    if (error instanceof NotAllowed) refuse(name, error.reply);
+    throw error;
+  }
+}
+
+function refuse(name: string, reason: string): never {
+  fail(`CONFIG SET failed (possibly related to argument '${name}') - ${reason}`);
+}
+
+async function setEventFlags(letters: string, client: Client): Promise<void> {
   const { server } = client;
   const flags = parseEventFlags(letters);
-  if (flags === undefined) {
-    fail(`Invalid event class; use only the letters ${EVENT_FLAGS}.`);
-  }
+  if (flags === undefined) refuse(NOTIFY, `Invalid event class character. Use '${EVENT_FLAGS}'.`);
   const count = server.service.partitioned?.countPartitions() ?? 1;
   const others = Array.from({ length: count - 1 }, (_, at) => at + 1);
   const audit = auditOf("CONFIG SET", client, { [NOTIFY]: flags });
@@ -134,7 +173,6 @@ async function setEventFlags(letters: string, client: Client): Promise<Reply> {
     throw client.keyspace.writes.failed(partly);
   }
   audit();
-  return OK;
 }
 
 async function atLeader(client: Client, partition: number, flags?: string): Promise<string> {

@@ -82,7 +82,7 @@ function sectionsOf({ server, token, database }: NodeSession): Readonly<Record<s
     Cluster: { cluster_enabled: 0 },
   };
   if (token && isConfined(token)) return ofHandshakes;
-  const { service, clients, counts, channels, maxConnections, tracking } = server;
+  const { service, clients, counts, channels, clientLimits, tracking } = server;
   const status = service.status();
   const stalls = server.stalls();
   const { refusedWrites = 0, ...totals } = sinceReset(totalsOf(server, status), counts.atReset);
@@ -100,7 +100,7 @@ function sectionsOf({ server, token, database }: NodeSession): Readonly<Record<s
     },
     Clients: {
       connected_clients: clients.size,
-      maxclients: maxConnections,
+      maxclients: clientLimits.connectionsMax,
       blocked_clients: counts.blocked,
       tracking_clients: tracking.trackers.size,
       pubsub_clients: [...clients.values()].filter((one) => one.subscriber?.count).length,

@@ -1,0 +1,67 @@
+/**
+ * Evicts down to a limit that was lowered, in the steps of the pacer. Other eviction follows the
+ * writes, so an idle node would stay above the limit.
+ *
+ * The members of a deleted collection free their memory later. So the excess is measured only while
+ * none are left, and each round evicts at most what it has measured.
+ */
+
+import type { BatchParts } from "./batch.ts";
+import type { Eviction } from "./eviction.ts";
+import { PacedWrites } from "./paced-writes.ts";
+
+export class ExcessEviction {
+  readonly #parts: BatchParts;
+  readonly #eviction: Eviction;
+  readonly #writes: PacedWrites;
+  #isActive = false;
+  /** What this round has yet to evict. */
+  #leftBytes = 0;
+
+  constructor(parts: BatchParts, eviction: Eviction) {
+    this.#parts = parts;
+    this.#eviction = eviction;
+    // The clients' writes evict for themselves, so nothing is owed for them.
+    const work = { portion: (limit: number) => this.#portion(limit), stored: () => 0 };
+    this.#writes = new PacedWrites(parts.leader, work);
+  }
+
+  start(): void {
+    this.#isActive = this.#parts.leader.memory.eviction !== "none";
+    this.#leftBytes = 0;
+    this.tick();
+  }
+
+  tick(): void {
+    if (!this.#isActive) return;
+    const excessBytes = this.#excessBytes();
+    if (this.#parts.cleanup.isDone) this.#leftBytes = excessBytes;
+    this.#writes.wake();
+  }
+
+  committed(): void {
+    if (this.#isActive) this.#writes.committed();
+  }
+
+  stop(): void {
+    this.#writes.hasEnded = true;
+  }
+
+  /** Tombstones go away by themselves. */
+  #excessBytes(): number {
+    const { memory, replica } = this.#parts.leader;
+    replica.flush();
+    return -memory.roomBytes - replica.tombstoneBytes;
+  }
+
+  #portion(limit: number): number {
+    if (!this.#isActive) return 0;
+    const bytes = Math.min(this.#leftBytes, this.#excessBytes());
+    // The size of tombstones is an upper bound, so some excess may show only once they are gone.
+    this.#isActive = this.#parts.leader.memory.roomBytes < 0 && this.#eviction.evictableKeys > 0;
+    if (bytes <= 0) return 0;
+    const freedBytes = this.#eviction.evict(bytes, 0, limit);
+    this.#leftBytes -= freedBytes;
+    return freedBytes > 0 ? limit : 0;
+  }
+}

@@ -1,0 +1,43 @@
+/** Reads the pairs of CONFIG SET with the parsers of the configuration file. */
+
+import { NotAllowed } from "../../config/setting.ts";
+import { ALIASES, HARMLESS, HONORED, UNSAFE } from "./directives.ts";
+import { checkIgnored, WARNED } from "./ignored.ts";
+import type { Values } from "./read.ts";
+
+const CHANGEABLE = [
+  "maxmemory",
+  "maxmemory-policy",
+  "timeout",
+  "maxclients",
+  "save",
+  "appendfsync",
+  "busy-reply-threshold",
+] as const;
+
+export type Changes = Pick<Values, (typeof CHANGEABLE)[number]>;
+
+export function isDirective(name: string): boolean {
+  const isListed = [HONORED, UNSAFE, WARNED].some((list) => Object.hasOwn(list, name));
+  return isListed || HARMLESS.has(name) || ALIASES.has(name);
+}
+
+/** Returns undefined for a directive that has no effect. Throws NotAllowed. */
+export function readChange(directive: string, value: string): Changes | undefined {
+  const name = ALIASES.get(directive) ?? directive;
+  const changeable = CHANGEABLE.find((each) => each === name);
+  if (changeable !== undefined) return { [name]: HONORED[changeable]([value]) };
+  if (name in HONORED) {
+    throw new NotAllowed("it can't change at run time, so set it when the node starts");
+  }
+  const [unsafe, warned] = [UNSAFE[name], WARNED[name]];
+  if (unsafe === undefined) checkIgnored(name, [value]);
+  else if (!unsafe.unless?.test(value)) {
+    throw new NotAllowed(`it is not supported: ${unsafe.advice}`);
+  }
+  // A start only warns, but a client does not see the log.
+  if (warned !== undefined && !(warned.settable ?? warned.unless).test(value)) {
+    throw new NotAllowed(`it would have no effect, so ${warned.result}: ${warned.advice}`);
+  }
+  return undefined;
+}

@@ -1,0 +1,95 @@
+/** Applies CONFIG SET to a single node. A change lasts until the next start. */
+
+import { roundBytes } from "#base/bytes.ts";
+import { moreProcessMemory } from "#base/terms.ts";
+import { dataLimitOf, limitFor } from "#core/replication/resources/memory.ts";
+import { NotAllowed } from "../../config/setting.ts";
+import type { Configuration } from "../../redis/session/parts.ts";
+import { REDIS_CLIENTS_MAX } from "../../serving/commands.ts";
+import type { ExtensionParts } from "../../serving/extension.ts";
+import { type Changes, isDirective, readChange } from "../config/changes.ts";
+import { scriptTimeoutOf } from "../config/limits.ts";
+import { ignoredParameters, scriptParameters, showSaveRules } from "../config/parameters.ts";
+import type { Values } from "../config/read.ts";
+import type { Saves } from "./saves.ts";
+
+interface Parts extends Pick<ExtensionParts, "node" | "server" | "connections"> {
+  /** The directives in effect. They change in place, because the advice in errors reads them. */
+  readonly values: Values;
+  readonly saves: Saves;
+}
+
+export class LiveConfig implements Configuration {
+  readonly has = isDirective;
+  readonly #parts: Parts;
+  readonly #ignored: Record<string, string> = {};
+
+  constructor(parts: Parts) {
+    this.#parts = parts;
+  }
+
+  /** What the operator has asked for. Every write is synced, which satisfies each value. */
+  get appendFsync(): NonNullable<Values["appendfsync"]> {
+    return this.#parts.values.appendfsync ?? "always";
+  }
+
+  get parameters(): Configuration["parameters"] {
+    const { values, saves, server } = this.#parts;
+    return {
+      ...this.#ignored,
+      ...scriptParameters(server.scripts.parts.scriptTimeoutMs),
+      ...(values.maxmemory === 0 && { maxmemory: 0 }),
+      save: showSaveRules(saves.rules),
+      appendfsync: this.appendFsync,
+    };
+  }
+
+  prepare(name: string, value: string): () => void {
+    if (this.#parts.saves.hasJoinedGroup) {
+      throw new NotAllowed("this node has joined a group, so set it on each member at its start");
+    }
+    const changes = readChange(name, value);
+    if (changes === undefined) {
+      return () => Object.assign(this.#ignored, ignoredParameters([[name, value]]));
+    }
+    this.#check(changes);
+    return () => this.#apply(changes);
+  }
+
+  #check({ maxmemory = 0, maxclients = 0 }: Changes): void {
+    const bytesMax = dataLimitOf(this.#parts.node.memory.processLimitBytes);
+    if (maxmemory > bytesMax) {
+      throw new NotAllowed(
+        `this node has room for ${roundBytes(bytesMax)} of data; set at most ${bytesMax}, or ` +
+          `${moreProcessMemory()} and restart the node`,
+      );
+    }
+    if (maxclients > REDIS_CLIENTS_MAX) {
+      throw new NotAllowed(
+        "The operating system is not able to handle the specified number of clients, try with " +
+          `${REDIS_CLIENTS_MAX}`,
+      );
+    }
+  }
+
+  #apply(changes: Changes): void {
+    const { node, server, connections, saves, values } = this.#parts;
+    const { memory, group } = node;
+    const { maxmemory, maxclients, timeout, save } = changes;
+    const { "maxmemory-policy": policy, "busy-reply-threshold": scriptMs } = changes;
+    Object.assign(values, changes);
+    if (maxmemory !== undefined) {
+      memory.setLimit(maxmemory === 0 ? memory.processLimitBytes : limitFor(maxmemory));
+    }
+    if (policy !== undefined) memory.setEviction(policy.nearest);
+    // Eviction begins in a later step, so it sees all pairs of the command.
+    if (maxmemory !== undefined || policy !== undefined) group.memorySettingsChanged();
+    if (maxclients !== undefined) {
+      server.clientLimits.connectionsMax = maxclients;
+      connections.connectionsMax = maxclients;
+    }
+    if (timeout !== undefined) server.clientLimits.idleSeconds = timeout;
+    if (save !== undefined) saves.rules = save;
+    if (scriptMs !== undefined) server.scripts.parts.scriptTimeoutMs = scriptTimeoutOf(scriptMs);
+  }
+}

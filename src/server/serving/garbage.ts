@@ -1,0 +1,38 @@
+/** Decides at how much resident memory a node collects all its garbage. */
+
+import type { Budgets } from "#base/memory/budgets.ts";
+import { ResidentLimit } from "#base/memory/resident-limit.ts";
+import { BUSY_MS_GARBAGE_BYTES, YoungGarbage } from "#base/memory/young-garbage.ts";
+import { observeWorkMemory, useMemoryCheck } from "#base/progress.ts";
+import { systemClock } from "#base/scheduling/system-clock.ts";
+import type { Node } from "#core/replication/node/node.ts";
+
+export function createGarbage(limitBytes: number): YoungGarbage {
+  const garbage = new YoungGarbage(systemClock);
+  garbage.limit = new ResidentLimit({ limitBytes });
+  useMemoryCheck((droppedBytes) => garbage.limit?.check(droppedBytes));
+  systemClock.scheduler.onBusyTurn = (ms) => garbage.made(ms * BUSY_MS_GARBAGE_BYTES);
+  return garbage;
+}
+
+/**
+ * For a node whose data has a limit of its own. Requests may hold far more than that limit allows
+ * for, and so may the data after the limit was lowered. No collection could free either.
+ */
+export function followDataLimit(garbage: YoungGarbage, node: Node, budgets: Budgets): void {
+  const { memory, clock } = node;
+  const all = Object.values(budgets);
+  let workBytes = 0;
+  observeWorkMemory((bytes) => {
+    // The request's writes are stored at the end of this turn.
+    if (workBytes === 0) clock.after(0, () => (workBytes = 0));
+    workBytes = Math.max(workBytes, bytes);
+  });
+  garbage.limit = new ResidentLimit({
+    get limitBytes() {
+      let bytes = Math.max(memory.limitBytes, memory.usedBytes) + workBytes;
+      for (const { usedBytes } of all) bytes += usedBytes;
+      return Math.min(memory.processLimitBytes, bytes + (node.group.leader?.pendingBytes ?? 0));
+    },
+  });
+}
