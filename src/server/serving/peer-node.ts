@@ -34,6 +34,7 @@ import type { GroupNodeSettings, WorkerSettings } from "../config/settings.ts";
 import { createApp } from "../http/app.ts";
 import { Metrics } from "../http/metrics/metrics.ts";
 import { SMALL_BODY_BYTES } from "../http/request/body-memory.ts";
+import { awaitTurn } from "../http/request/origin.ts";
 import { answerWhileLoading } from "../http/server/loading.ts";
 import { RedisListener, type RedisListenerOptions } from "../redis/connection/listener.ts";
 import type { RedisParts } from "../redis/session/parts.ts";
@@ -331,7 +332,7 @@ function fetchInTurn(app: ReturnType<typeof createApp>, request: Request, garbag
   if (scheduler.hasTime() || PROBE.test(request.url)) return app.fetch(request);
   // While it waited, the runtime would buffer a body that has no reservation.
   if (Number(request.headers.get("content-length")) > SMALL_BODY_BYTES) return app.fetch(request);
-  return scheduler.turn().then(() => app.fetch(request));
+  return awaitTurn(request).then(() => app.fetch(request));
 }
 
 /** Wraps a meter to report each message to `garbage`, as every message soon becomes garbage. */
