@@ -7,7 +7,7 @@ import { hasReference } from "../../support/processes/references.ts";
 import { byTier } from "../../support/runner/tier.ts";
 import { waitUntil } from "../../support/runner/wait-until.ts";
 import { contentsOf } from "./contents.ts";
-import { followServers, HOST, keepWriting, repeat } from "./servers.ts";
+import { churn, followServers, HOST, keepWriting, repeat } from "./servers.ts";
 
 const { redis, redisCluster, kvnode, relay, start, follow, repeating, fleet } = followServers();
 const KEYS = 100;
@@ -87,17 +87,20 @@ describe.if(hasReference())("the source", () => {
   });
 
   test("changes more keys than the import can remember", async () => {
-    const { from, expectEqual } = await following();
-    await from.client.config("SET", "client-output-buffer-limit", "pubsub 0 0 0");
-    // Redis is silent during the script, which must end well within the import's timeout. Building
-    // each name once, with the number first, takes about a third of the time.
-    const churn = `local padding = string.rep('k', 10000)
-      for i = 1, 7000 do
-        local name = i .. padding
-        redis.call('SET', name, 1) redis.call('DEL', name)
-      end`;
-    await from.client.multi().del("key:1").eval(churn, 0).exec();
-    await expectEqual("Too many keys changed");
+    const [from, to] = await Promise.all([redis(), kvnode()]);
+    await from.client.call("debug", "populate", KEYS);
+    let isDue = false;
+    const via = await relay(from, async (_, awaitsNames) => {
+      if (!awaitsNames || !isDue) return;
+      isDue = false;
+      await from.client.del("key:1");
+      await churn(from.client, 7_000, 10_000);
+    });
+    const running = await follow(via, to);
+    isDue = true;
+    const stderr = expect.stringContaining("Too many keys changed");
+    expect(await running.stop()).toMatchObject({ code: 0, stderr });
+    expect(await contentsOf(to.client)).toEqual(await contentsOf(from.client));
   });
 
   test("evicts", async () => {
@@ -199,7 +202,7 @@ describe.if(hasReference())("the target", () => {
   ])("is full, with EVICTION=%s", async (EVICTION, reason) => {
     const { from, running } = await following("", "node", { MAX_MEMORY: "128MiB", EVICTION });
     // The node holds about 11 MiB of data.
-    await repeat(from.client, 300, "'SET', i, string.rep('x', 100000)");
+    for (let at = 0; at < 300; at++) await from.client.set(`${at}`, "x".repeat(100_000));
     await expectFailure(running.stop(), reason, "The copy is incomplete");
   });
 

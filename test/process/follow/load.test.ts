@@ -6,19 +6,10 @@ import { hasReference } from "../../support/processes/references.ts";
 import { LONG_SUITE } from "../../support/runner/tier.ts";
 import { waitUntil } from "../../support/runner/wait-until.ts";
 import { contentsOf } from "./contents.ts";
-import { FOLLOWING, followServers, keepWriting, repeat } from "./servers.ts";
+import { churn, FOLLOWING, followServers, keepWriting, repeat } from "./servers.ts";
 
 const { redis, kvnode, relay, start, follow } = followServers();
 const DEFAULTS = { PARTITIONS: "64", HEARTBEAT_INTERVAL: "1s", HEARTBEAT_TIMEOUT: "6s" };
-const NO_BUFFER_LIMIT = ["SET", "client-output-buffer-limit", "pubsub 0 0 0"] as const;
-
-/** Changes keys with so many bytes of names that the import interrupts its scan for them. */
-async function crowd(client: Redis, names: number, bytes: number) {
-  await client.config(...NO_BUFFER_LIMIT);
-  const name = `string.rep('k', ${bytes}) .. i .. '{k}'`;
-  const churn = `redis.call('SET', ${name}, 1) redis.call('DEL', ${name})`;
-  await client.eval(`for i = 1, ${names} do ${churn} end`, 0);
-}
 
 /** Overwrites random keys of DEBUG POPULATE at a steady rate. Returns what stops it. */
 function overwrite(client: Redis, keys: number, perSecond: number) {
@@ -50,7 +41,8 @@ test.if(hasReference()).each([
     if (!step) return;
     await from.client.call(...step[1]);
     if (steps.length > 0) return;
-    await crowd(from.client, 2_500, 10_000);
+    // With so many bytes of names, the import interrupts its scan for the changed keys.
+    await churn(from.client, 2_500, 10_000);
     await waitUntil(() => via.passed.replyBytes > 25_000_000);
   });
   if (flags) {
@@ -70,10 +62,14 @@ test.if(hasReference())("a scan that is outrun gets half of the time, and says s
   await from.client.call("debug", "populate", keys);
   // Each read of 1,000 keys takes a second: `s` is one of the scan, and `c` one of changed keys.
   let [reads, isSlow] = ["", true];
-  const via = await relay(from, async (request) => {
+  let churned: Promise<void> | undefined;
+  const via = await relay(from, async (request, awaitsNames) => {
+    if (awaitsNames) {
+      churned ??= churn(from.client, 15_000, 2_000);
+      await churned;
+    }
     const read = /^(?:\*1\r\n\$4\r\nping\r\n)*\*2\r\n\$6\r\nstrlen\r\n\$(\d+)/.exec(request);
     if (!read || !isSlow) return;
-    if (reads === "") await crowd(from.client, 15_000, 2_000);
     reads += Number(read[1]) > 2_000 ? "c" : "s";
     await Bun.sleep(1_000);
   });

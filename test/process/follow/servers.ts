@@ -18,6 +18,12 @@ import { listenLocally } from "../../support/stand-ins/local-server.ts";
 export const HOST = "127.0.0.1";
 export const FOLLOWING = "All keys are copied";
 
+/**
+ * `awaitsNames` marks the PING with which the import waits for the names of changed keys. It may be
+ * held for as long as names keep arriving, whereas any other request would time out.
+ */
+type BeforeRequest = (request: string, awaitsNames: boolean) => unknown;
+
 export function followServers() {
   let open = new DisposableStack();
   afterEach(() => {
@@ -93,7 +99,7 @@ export function followServers() {
   }
 
   /** Changes no byte, but waits for `before` to time the application's writes or to slow reads. */
-  async function relay(to: { port: number }, before: (request: string) => unknown) {
+  async function relay(to: { port: number }, before: BeforeRequest) {
     const passed = { replyBytes: 0 };
     const server = createServer((client) => {
       const redis = connectTo(to.port, HOST);
@@ -104,9 +110,12 @@ export function followServers() {
       redis.on("data", (bytes: Buffer) =>
         client.write(bytes, () => (passed.replyBytes += bytes.length)),
       );
+      let isSubscribed = false;
       client.on("data", async (bytes: Buffer) => {
         client.pause();
-        await before(bytes.toString("latin1"));
+        const request = bytes.toString("latin1");
+        await before(request, isSubscribed);
+        isSubscribed ||= request.includes("\r\nsubscribe\r\n");
         redis.write(bytes);
         client.resume();
       });
@@ -147,6 +156,19 @@ export function followServers() {
 
 export const repeat = (client: Redis, times: number, args: string) =>
   client.eval(`for i = 1, ${times} do redis.call(${args}) end`, 0);
+
+/** Sets and deletes keys with long names, in short scripts, because Redis is silent during each. */
+export async function churn(client: Redis, names: number, nameBytes: number): Promise<void> {
+  await client.config("SET", "client-output-buffer-limit", "pubsub 0 0 0");
+  const script = `for i = ARGV[1], ARGV[2] do
+    local name = '{k}' .. i .. ARGV[3]
+    redis.call('SET', name, 1) redis.call('DEL', name)
+  end`;
+  const step = Math.ceil(1_000_000 / nameBytes);
+  for (let done = 0; done < names; done += step) {
+    await client.eval(script, 0, done + 1, Math.min(done + step, names), "k".repeat(nameBytes));
+  }
+}
 
 /** Calls `write` again and again, until the returned function is called. */
 export function keepWriting(write: (turn: number) => Promise<unknown>): () => Promise<void> {
