@@ -17,12 +17,49 @@ import { isInternal, isLibraryKey } from "../keys/internal-keys.ts";
 import { sealedValueOf } from "../legacy/sealed-value.ts";
 import type { EntryStore } from "../store/entry-store.ts";
 
-const FIRST_FACTOR = 0x85ebca6b;
-const SECOND_FACTOR = 0xc2b2ae35;
+const FIRST_FACTOR = 0x85ebca6b | 0;
+const SECOND_FACTOR = 0xc2b2ae35 | 0;
 /** Separates key and value, so that ("ab", "c") and ("a", "bc") differ. It is not a UTF-16 unit. */
 const SEPARATOR = 0x10000;
 /** How much is hashed in one step, in bytes. */
 const STEP_BYTES = 16_384;
+
+/** The sums are cut to 32 bits, or the runtime would compute them in floating point. */
+function nextHigh(high: number, unit: number): number {
+  const product = Math.imul(((high ^ unit) + (0x9e3779b9 | 0)) | 0, FIRST_FACTOR);
+  return product ^ (product >>> 13);
+}
+
+function nextLow(low: number, unit: number): number {
+  const product = Math.imul(((low ^ unit) + 0x7f4a7c15) | 0, SECOND_FACTOR);
+  return product ^ (product >>> 16);
+}
+
+class EntryHash {
+  high = 0;
+  low = 0;
+
+  take(unit: number): void {
+    this.high = nextHigh(this.high, unit);
+    this.low = nextLow(this.low, unit);
+  }
+
+  takeNumber(count: number): void {
+    this.take((count % 2 ** 32) | 0);
+    this.take(Math.floor(count / 2 ** 32) | 0);
+  }
+
+  takeText(text: string): void {
+    let { high, low } = this;
+    for (let at = 0; at < text.length; at++) {
+      const unit = text.charCodeAt(at);
+      high = nextHigh(high, unit);
+      low = nextLow(low, unit);
+    }
+    this.high = high;
+    this.low = low;
+  }
+}
 
 export class Digest {
   #high = 0;
@@ -49,32 +86,16 @@ export class Digest {
   }
 
   #count(entry: Entry, times: 1 | -1): void {
-    let high = 0;
-    let low = 0;
-    const take = (unit: number) => {
-      high = Math.imul((high ^ unit) + 0x9e3779b9, FIRST_FACTOR);
-      high ^= high >>> 13;
-      low = Math.imul((low ^ unit) + 0x7f4a7c15, SECOND_FACTOR);
-      low ^= low >>> 16;
-    };
-    const takeNumber = (count: number) => {
-      take(count % 2 ** 32);
-      take(Math.floor(count / 2 ** 32));
-    };
+    const hash = new EntryHash();
     // Scale the epoch to an integer, because two epochs may differ only in their fraction.
-    takeNumber(entry.epoch * FRACTION_STEPS);
-    takeNumber(entry.sequence);
+    hash.takeNumber(entry.epoch * FRACTION_STEPS);
+    hash.takeNumber(entry.sequence);
+    hash.takeText(entry.key);
+    hash.take(SEPARATOR);
     // Hash the format of 0.2, as every release does, so that digests agree across releases.
-    const value = sealedValueOf(entry) ?? "";
-    for (let at = 0; at < entry.key.length; at++) {
-      take(entry.key.charCodeAt(at));
-    }
-    take(SEPARATOR);
-    for (let at = 0; at < value.length; at++) {
-      take(value.charCodeAt(at));
-    }
-    this.#high = (this.#high + times * mixBits(high)) >>> 0;
-    this.#low = (this.#low + times * mixBits(low)) >>> 0;
+    hash.takeText(sealedValueOf(entry) ?? "");
+    this.#high = (this.#high + times * mixBits(hash.high)) >>> 0;
+    this.#low = (this.#low + times * mixBits(hash.low)) >>> 0;
     if (!isMemberKey(entry.key) && !isLibraryKey(entry.key)) this.#keys += times;
   }
 
