@@ -149,8 +149,9 @@ export class Deployment implements AsyncDisposable {
     });
   }
 
-  async status(machine: Machine) {
-    const answer = await this.#nodes.ask(this.processOf(machine), "GET /status", { as: "read" });
+  async status(machine: Machine, { data = false } = {}) {
+    const call = `GET /status?data=${data}`;
+    const answer = await this.#nodes.ask(this.processOf(machine), call, { as: "read" });
     assert.equal(answer.status, 200, answer.text);
     return answer.body;
   }

@@ -30,6 +30,7 @@ export const PROCEDURES: readonly Procedure[] = [
 /** monitoring.md */
 async function inspect(deployment: Deployment): Promise<void> {
   const leader = await deployment.leader();
+  await deployment.status(leader, { data: true });
   await deployment.kvnode(`status --node ${leader.url}`);
   await check(deployment, leader);
 }

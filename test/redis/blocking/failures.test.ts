@@ -75,7 +75,7 @@ test.each(["SIGKILL", "SIGSTOP", "SIGTERM"] as const)(
     leader.kill(signal);
     // A write that is sent to the frozen leader would wait for its whole timeout.
     const leads = async (node: GroupNode) =>
-      (await nodes.ask(node, "GET /status")).body.role === "leader";
+      (await nodes.ask(node, "GET /status?data=false")).body.role === "leader";
     await waitUntil(async () => (await leads(one)) || leads(other), { what: "a new leader" });
     const heir = (await leads(one)) ? one : other;
     await accepted(heir, "RPUSH first job");

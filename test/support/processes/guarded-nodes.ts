@@ -20,6 +20,9 @@ type Texts = Readonly<Record<string, string>>;
  */
 export const PATIENT = { REPLICATION_TIMEOUT: "20s" };
 
+/** By default, a status includes the node's data, which is too expensive to poll. */
+const STATUS = "GET /status?data=false";
+
 export interface Asking {
   readonly as?: Holder | undefined;
   readonly body?: unknown;
@@ -63,7 +66,7 @@ export class GuardedNodes implements AsyncDisposable {
   /** A controller that keeps its data in `directory`, and the workers w1 to w3. */
   async cluster(directory: string, env = this.credentials.env, ofWorker = (): Texts => ({})) {
     const ports = freePorts(3);
-    const shape = { PARTITIONS: "6", REPLICAS: "2", HEARTBEAT_INTERVAL: "100ms" };
+    const shape = { PARTITIONS: "6", REPLICAS: "2", HEARTBEAT_INTERVAL: "250ms" };
     const shared = { ...shape, ...PATIENT, ...env };
     const WORKERS = ports.map((port) => `127.0.0.1:${port}`).join();
     const controller = this.start({ ...shared, ROLE: "controller", DATA_DIR: directory, WORKERS });
@@ -99,7 +102,7 @@ export class GuardedNodes implements AsyncDisposable {
   /** Waits until each of these nodes knows that all others support its features. */
   async upgraded(...nodes: readonly GroupNode[]): Promise<void> {
     for (const node of nodes) {
-      const isUpgraded = async () => (await this.ask(node, "GET /status")).body.upgraded;
+      const isUpgraded = async () => (await this.ask(node, STATUS)).body.upgraded;
       await waitUntil(isUpgraded, { what: "the upgrade marker" });
     }
   }
@@ -107,7 +110,7 @@ export class GuardedNodes implements AsyncDisposable {
   /** Waits until one of these nodes is the leader, and returns it. */
   leaderAmong(nodes: readonly GroupNode[]): Promise<GroupNode> {
     const find = async () => {
-      const answers = await Promise.all(nodes.map((node) => this.ask(node, "GET /status")));
+      const answers = await Promise.all(nodes.map((node) => this.ask(node, STATUS)));
       return nodes[answers.findIndex(({ body }) => body.role === "leader")];
     };
     return waitUntil(find, { what: "a leader" });
