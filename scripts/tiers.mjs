@@ -153,6 +153,7 @@ export const EXTENDED = [
   "test/redis/files/aof.test.ts",
   "test/redis/files/faults.test.ts",
   "test/redis/files/operations/operations.test.ts",
+  "test/redis/files/remote-backup.test.ts",
   "test/redis/files/restores.test.ts",
   "test/redis/files/switching.test.ts",
   "test/redis/functions.test.ts",

@@ -22,7 +22,7 @@ const SLICES = {
   "server/http/kv/backup.ts": 1,
   "server/serving/load-storage.ts": 1,
   // The last save, and one whose replaced entries would otherwise fill the memory.
-  "server/redis-server/files/write-snapshot.ts": 1,
+  "server/serving/rdb/encode-snapshot.ts": 1,
 };
 
 const TIMER =
@@ -73,6 +73,8 @@ const TIMERS = {
   "server/http/kv/shared-digest.ts": 1,
   "server/serving/group-node.ts": 1,
   "server/serving/progress/progress-reports.ts": 1,
+  "server/serving/rdb/download.ts": 1,
+  "server/serving/rdb/downloads.ts": 1,
   // It only resets a count after the turn of a large request.
   "server/serving/garbage.ts": 1,
   // It runs before the node serves.

@@ -77,7 +77,7 @@ export const SHARED_WRITES = linesOf(`
 export const ADMINISTRATION = linesOf(`
   CLIENT KILL 1; CONFIG SET 1 1; CONFIG RESETSTAT; SLOWLOG GET; SLOWLOG LEN; SLOWLOG RESET
   LATENCY LATEST; LATENCY HISTORY 1; LATENCY RESET; LATENCY DOCTOR; CLIENT UNPAUSE
-  REPLICAOF NO ONE; SLAVEOF NO ONE`);
+  REPLICAOF NO ONE; SLAVEOF NO ONE; REPLCONF; SYNC`);
 
 /** These change how the connection treats the commands that follow, so other tests cover them. */
 export const MODE_CHANGES = linesOf(`

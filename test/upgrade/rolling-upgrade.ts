@@ -119,6 +119,7 @@ export class RollingUpgrade {
     );
     await this.#useScript();
     await this.#useDumps();
+    await this.#useServerCommands();
     await Promise.all(this.#writers.map((writer) => writer.more(WRITES_PER_STEP)));
     await this.#pause(() => this.#untilEqual());
   }
@@ -153,6 +154,18 @@ export class RollingUpgrade {
         expect(await wire.ask(script)).toMatch(/^-ERR unknown (Redis )?command/i);
       }
       expect(await wire.ask(`EXISTS ${key}`)).toBe(":0\r\n");
+    }
+  }
+
+  /** An old node would close the link on which a follower asked it for an RDB file. */
+  async #useServerCommands(): Promise<void> {
+    const isUpgraded = this.#upgraded.size === this.#fleet.places.length;
+    const lines = ["REPLCONF", "SYNC", "REPLICAOF NO ONE", "LATENCY LATEST", "MEMORY PURGE"];
+    for (const { redisPort } of this.#nodes) {
+      using wire = new Wire(redisPort);
+      const replies = await wire.oneByOne(lines);
+      const unknown = lines.filter((_, at) => replies[at]?.startsWith("-ERR unknown "));
+      expect(unknown).toEqual(isUpgraded ? [] : lines);
     }
   }
 

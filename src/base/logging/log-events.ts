@@ -64,6 +64,8 @@ const OF_NODES_AND_WORKERS = [
   "redis.data_replaced",
   "redis.data_mismatched",
   "redis.writes_kept",
+  "redis.rdb_sent",
+  "redis.rdb_unsent",
   "storage.slow",
   "storage.fast",
   "node.warming",

@@ -5,6 +5,7 @@ import type { Interpreter } from "#core/engine/view.ts";
 import type { AcceptLink } from "#core/links/network.ts";
 import type { Node } from "#core/replication/node/node.ts";
 import type { RedisParts } from "../redis/session/parts.ts";
+import type { Origin } from "../redis-files/records.ts";
 import type { NodeStorage } from "./load-storage.ts";
 import type { LoadProgress } from "./loading-port.ts";
 import { removeMarks } from "./marks.ts";
@@ -12,6 +13,8 @@ import type { ProcessParts } from "./process.ts";
 
 export interface Extension extends Pick<Interpreter, "wrote"> {
   readonly redis?: Pick<RedisParts, "persistence" | "flushedAll" | "configuration">;
+  /** The server for which RDB files are written. */
+  readonly origin?: () => Partial<Origin>;
   wrap?(storage: NodeStorage): NodeStorage;
   /** See MembershipCheckParts. */
   readonly unloadedData?: () => string | undefined;

@@ -161,7 +161,7 @@ async function startNode<S extends PeerSettings>(
   const peers = new Mesh({ ...served, network, clock, logger });
   closeLast(peers);
   const shared = { ...settings, logger, stalls, slowLog, version };
-  const about = { settings, logger, stalls, ...factsOf(options), ...extension?.redis };
+  const about = { settings, logger, stalls, garbage, ...factsOf(options), ...extension?.redis };
   const { server, interpreter } = createCommands({ ...about, node, service: anyKey, peers });
   const paced = new PacedCalls(clock, settings.replicationTimeoutMs, server.budgets.calls);
   const callee = new Callee({ ...shared, service: here, node, clock, paced });
@@ -257,9 +257,13 @@ function startServing(served: Served, hasRedisPort: boolean): void {
   served.start();
 }
 
-function factsOf({ configured, loadingPort }: ServeInput<PeerSettings>) {
+function factsOf<S extends PeerSettings>({
+  configured,
+  loadingPort,
+  extension,
+}: PeerNodeOptions<S>) {
   const durable = configured.dataDirectory !== undefined;
-  return { version, durable, clientState: loadingPort?.clientState };
+  return { version, durable, clientState: loadingPort?.clientState, origin: extension?.origin };
 }
 
 /** Removes the Unix socket that a killed process has left. Throws CommandError. */

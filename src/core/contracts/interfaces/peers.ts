@@ -18,6 +18,8 @@ export const TOPICS = [
   "keyspace",
   "cursor",
   "tracking",
+  // Only from feature level 7 on.
+  "rdb",
 ] as const;
 
 export type Topic = (typeof TOPICS)[number];
@@ -31,6 +33,8 @@ export type TopicHandler = (
 export interface AskOptions {
   /** Replaces REPLICATION_TIMEOUT. */
   readonly timeoutMs?: number;
+  /** The first answer is enough. */
+  readonly needsOne?: boolean;
   /** Gets each answer as it arrives. */
   readonly onAnswer?: (answer: readonly string[]) => void;
 }

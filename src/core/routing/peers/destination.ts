@@ -13,6 +13,8 @@ export const SILENT_BYTES_MAX = 8 * 1024 * 1024;
 export const RETRY_MS = 250;
 /** An attempt that fails within this time was refused, so waiting for another one costs little. */
 const REFUSED_WITHIN_MS = 100;
+/** Nobody needs to be warned that a node has missed these. */
+const ROUTINE: readonly Message["topic"][] = ["discovery", "tracking", "rdb"];
 
 export interface DestinationParts extends LinkParts {
   readonly logger: Logger;
@@ -67,7 +69,7 @@ export class Destination {
     }
     const isReachable = this.#reachable;
     const isReport = message.topic === "keyspace" && message.payload[0] === "";
-    const isRoutine = message.topic === "discovery" || message.topic === "tracking" || isReport;
+    const isRoutine = ROUTINE.includes(message.topic) || isReport;
     this.#matters ||= message !== PROBE && !isRoutine;
     if (this.#backlog.bytes > (isReachable ? this.#parts.bytesMax : SILENT_BYTES_MAX)) {
       this.#warn("too many messages are waiting for it");

@@ -141,7 +141,7 @@ export class Mesh implements Peers {
         answers.push(answer);
         options.onAnswer?.(answer);
       }
-      if (++replied === asked.length) resolve();
+      if (++replied === asked.length || (options.needsOne && answer !== undefined)) resolve();
     };
     const asked = [...this.#others()].filter((other) => other.send(message, onAnswer));
     if (asked.length === 0) return answers;

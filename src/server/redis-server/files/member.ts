@@ -43,14 +43,15 @@ export async function prepareMember(
   const formats = [formatOf(files), ...FORMATS];
   const format = formats.find((each) => locate(files, each));
   const found = format && (await find(files, format, ledger.contents.own));
-  if (found === undefined) return {};
+  const origin = () => ledger.contents;
+  if (found === undefined) return { origin };
   const command = `kvnode import ${shellWord(found.path)} --node ${shellWord(address)}`;
   const advice = ledger.owns(found)
     ? "Remove the file: this node has its data, and Redis would load it without later writes"
     : `If the group lacks its data, run \`${command}\``;
   const reason = `A member of a group neither loads nor updates ${found.path}. ${advice}.`;
   logger.warn("redis.files_unused", { reason });
-  if (dataDirectory === undefined) return {};
+  if (dataDirectory === undefined) return { origin };
   // Only a node that last ran alone still has its marks.
   const hasChanged = isOwnFolder && ledger.covers(found.format) && !ledger.owns(found);
   // Files that this node can't write are not those of the Redis that it has replaced.
@@ -60,6 +61,7 @@ export async function prepareMember(
     removeMarks(dataDirectory, false);
   };
   return {
+    origin,
     unloadedData() {
       const path = formats.map((each) => attempt(() => locate(files, each))).find(Boolean);
       return path && whyNoGroup(path, alone);

@@ -5,6 +5,7 @@ import { maxOf } from "#base/arrays.ts";
 import type { Logger } from "#base/logging/log.ts";
 import { clockOriginOf } from "#core/engine/wall-clock.ts";
 import { formatManifest } from "../../redis-aof/manifest.ts";
+import { Snapshot } from "../../redis-files/snapshot.ts";
 import { type FileSettings, persists } from "../file-settings.ts";
 import { COPY_DRAFT, preserve } from "./copies.ts";
 import { disk, namesIn } from "./disk.ts";
@@ -12,7 +13,6 @@ import { checksumOf, FORMATS, type Format, find, listedIn, locate, manifestOf } 
 import { toFields } from "./label.ts";
 import type { Ledger } from "./ledger.ts";
 import type { Place } from "./marking.ts";
-import { Snapshot } from "./snapshot.ts";
 import { type WritingParts, writeSnapshot } from "./write-snapshot.ts";
 
 export interface SaveParts extends WritingParts {

@@ -140,6 +140,7 @@ class NodeWithFiles implements Extension {
     return isSaved ? undefined : "kvnode was stopped during its start; start and stop it again.";
   }
 
+  readonly origin = () => this.#parts.start.ledger.contents;
   readonly wrote: Extension["wrote"] = (writes) => this.#saves?.wrote(writes);
   readonly redis = {
     persistence: () => this.#saves?.info ?? {},

@@ -3,19 +3,16 @@ import type { FileHandle } from "node:fs/promises";
 import { writeBack } from "#base/files/drive.ts";
 import { moreProcessMemory } from "#base/terms.ts";
 import type { Proposer } from "#core/contracts/interfaces/proposer.ts";
-import { RdbWriter, type RdbWriterOptions } from "../../redis-files/rdb/write.ts";
+import type { RdbWriterOptions } from "../../redis-files/rdb/write.ts";
+import type { Snapshot } from "../../redis-files/snapshot.ts";
 import type { ExtensionParts } from "../../serving/extension.ts";
+import { encodeSnapshot, KEPT_SHARE } from "../../serving/rdb/encode-snapshot.ts";
 import { disk } from "./disk.ts";
 import { SaveError } from "./errors.ts";
-import type { Snapshot } from "./snapshot.ts";
 
 const WRITE_BYTES = 1024 * 1024;
 /** One sync of a large file at the end could delay the syncs of the clients' writes. */
 const SYNC_BYTES = 4 * 1024 * 1024;
-/** The garbage from encoding one byte. */
-const GARBAGE = 6;
-/** As the replaced entries reach these shares of the limits, a save stops resting, and gives up. */
-const KEPT_SHARE = { hurrying: 1 / 32, most: 1 / 4 };
 
 export interface WritingParts extends Pick<ExtensionParts, "node" | "garbage"> {
   readonly leader: Proposer;
@@ -39,7 +36,6 @@ export async function writeSnapshot(
   const write = (chunk: Buffer) => {
     chunks.push(chunk);
     encoded += chunk.length;
-    garbage.made(GARBAGE * chunk.length);
   };
   async function flush(): Promise<void> {
     await writeAll(files, chunks.splice(0), written);
@@ -48,20 +44,13 @@ export async function writeSnapshot(
     for (const file of files) await writeBack(file);
     synced = written;
   }
-  const writer = new RdbWriter({ dialect, loadedVersion, auxiliary, write });
-  const { scheduler } = node.clock;
-  const hurried = scheduler.slice(signal);
-  let slice = isUrgent ? hurried : scheduler.pacer.slice(signal);
-  for (const record of snapshot.records()) {
-    if (record !== undefined) writer.add(record, snapshot.shape);
-    if (!slice.over) continue;
-    if (encoded >= written + WRITE_BYTES) await flush();
-    const { limitBytes, processLimitBytes } = node.memory;
-    if (snapshot.keptBytes > KEPT_SHARE.hurrying * limitBytes) slice = hurried;
-    if (snapshot.keptBytes > KEPT_SHARE.most * processLimitBytes) throw tooManyChanges();
-    await slice.next();
+  function afterStep(): Promise<void> | undefined {
+    const keptShare = snapshot.keptBytes / node.memory.processLimitBytes;
+    if (keptShare > KEPT_SHARE.most) throw tooManyChanges();
+    return encoded >= written + WRITE_BYTES ? flush() : undefined;
   }
-  const { header } = writer.end();
+  const encoding = { node, garbage, signal, isUrgent, dialect, loadedVersion, auxiliary };
+  const { header } = await encodeSnapshot(snapshot, { ...encoding, write, afterStep });
   await flush();
   if (header !== undefined) await writeAll(files, [header], 0);
   return written;

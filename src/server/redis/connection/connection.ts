@@ -192,6 +192,15 @@ export class Connection {
     return taken;
   }
 
+  get hasUnsent(): boolean {
+    return this.#outbox.blocked;
+  }
+
+  sendAhead(bytes: Reply): void {
+    this.#outbox.add(bytes);
+    this.#outbox.flush();
+  }
+
   openMailbox(): Mailbox {
     const { client } = this;
     const receives = () =>

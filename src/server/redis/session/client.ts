@@ -196,6 +196,10 @@ interface Controls {
   readonly origin: ConnectionOrigin;
   /** Undefined unless the client has connected to the Unix socket. */
   readonly socketPath: string | undefined;
+  /** Whether replies are waiting for the client to read. */
+  readonly hasUnsent: boolean;
+  /** Sends a part of the current command's reply. */
+  sendAhead(bytes: Reply): void;
   openMailbox(): Mailbox;
   /** Continues with the input that has arrived. */
   resume(): void;

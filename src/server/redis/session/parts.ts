@@ -19,6 +19,7 @@ import type { Tracking } from "../tracking/tracking.ts";
 import type { Counts } from "./counts.ts";
 import type { Cursors } from "./cursors.ts";
 import type { HolderCounts } from "./holder-counts.ts";
+import type { RdbSource } from "./rdb-source.ts";
 
 export interface LoadingState {
   readonly isMember: boolean;
@@ -77,6 +78,7 @@ export interface LeaderCommandParts {
 }
 
 export interface RedisParts extends LeaderCommandParts {
+  readonly rdbSource: RdbSource;
   readonly meter: WriteMeter;
   readonly slowLog: SlowLog;
   /** Undefined if access control is off. */

@@ -11,7 +11,7 @@ import { limitFor } from "#core/replication/resources/memory.ts";
 import { FLUSH_OPTIONS, isSweeping } from "#server/redis/commands/keys/flush-call.ts";
 import { callBy } from "#server/redis/commands/toolkit/plans.ts";
 import { createInterpreter } from "#server/redis/interpreter/interpreter.ts";
-import { Snapshot } from "#server/redis-server/files/snapshot.ts";
+import { Snapshot } from "#server/redis-files/snapshot.ts";
 import { kvErrorOf } from "../../../support/checks/kv-error.ts";
 import { MemoryCluster } from "../../../support/in-process/memory-cluster.ts";
 import { operationsOf, redisServer } from "./redis-leader.ts";

@@ -1,8 +1,22 @@
 /** The commands of Redis's replication that work without a replica. */
+import { syntaxError } from "../../resp/errors.ts";
 import type { Args } from "../../resp/parser.ts";
-import { fail, OK } from "../../resp/reply.ts";
+import { fail, OK, type Reply } from "../../resp/reply.ts";
 import type { Client } from "../../session/client.ts";
+import type { RdbScope } from "../../session/rdb-source.ts";
 import { atNode, inGroup } from "../toolkit/shapes.ts";
+import { RdbTransfer } from "./rdb-transfer.ts";
+
+/** What a connection has asked for with REPLCONF. */
+interface Wishes {
+  /** It wants no commands after the file. */
+  isRdbOnly?: boolean;
+  /** It finds the end of the file by a mark. */
+  readsMarks?: boolean;
+  scope?: RdbScope;
+}
+
+const WISHES = new WeakMap<Client, Wishes>();
 
 const REPLICA_OF = {
   summary: "Accepts only NO ONE on a single node, where it has no effect.",
@@ -14,6 +28,18 @@ const REPLICA_OF = {
 export const REPLICATION = inGroup("server", {
   replicaof: { ...REPLICA_OF, since: "5.0.0" },
   slaveof: { ...REPLICA_OF, since: "1.0.0" },
+  replconf: {
+    summary: "Sets the options of SYNC for this connection.",
+    since: "3.0.0",
+    level: 7,
+    ...atNode(-1, configure, { needs: "admin" }),
+  },
+  sync: {
+    summary: "Sends an RDB file to `redis-cli --rdb`, and closes the connection.",
+    since: "1.0.0",
+    level: 7,
+    ...atNode(1, sync, { needs: "admin", check: checkSync, slowOnPurpose: true }),
+  },
 });
 
 function checkFollowsNobody([, host, port]: Args, { server: { peers, service } }: Client): void {
@@ -32,4 +58,57 @@ function checkFollowsNobody([, host, port]: Args, { server: { peers, service } }
         "members with `kvnode member`.",
     );
   }
+}
+
+function configure([, ...options]: Args, client: Client): Reply {
+  if (options.length % 2 === 1) throw syntaxError();
+  const wishes = WISHES.get(client) ?? {};
+  WISHES.set(client, wishes);
+  for (let at = 0; at < options.length; at += 2) {
+    const [name = "", value = ""] = options.slice(at, at + 2);
+    switch (name.toLowerCase()) {
+      case "capa":
+        wishes.readsMarks ||= /^eof$/i.test(value);
+        break;
+      case "rdb-only":
+        if (!/^[01]$/.test(value)) fail("value is out of range, value must between 0 and 1");
+        wishes.isRdbOnly = value === "1";
+        break;
+      case "rdb-filter-only":
+        if (!/^functions$/i.test(value)) fail(`Unsupported rdb-filter-only option: ${value}`);
+        wishes.scope = "libraries";
+        break;
+      case "listening-port":
+      case "ip-address":
+        break;
+      default:
+        fail(`Unrecognized REPLCONF option: ${name}`);
+    }
+  }
+  return OK;
+}
+
+function checkSync(_: Args, client: Client): void {
+  const { server, queue, subscriber, tracker } = client;
+  const { isRdbOnly, readsMarks } = WISHES.get(client) ?? {};
+  if (queue !== undefined) fail("Command not allowed inside a transaction");
+  if (server.service.partitioned !== undefined) {
+    fail(
+      "A partitioned cluster sends no RDB file; use `kvnode export dump.rdb` or `kvnode backup`.",
+    );
+  }
+  if (!isRdbOnly) {
+    fail(
+      "Redis can't be a replica of kvnode; add a replica with `kvnode member`, or get a backup " +
+        "with `redis-cli --rdb` of Redis 6.2 or later.",
+    );
+  }
+  if (!readsMarks) fail("The file's size is not known in advance; send REPLCONF capa eof first.");
+  if (subscriber !== undefined || tracker !== undefined || server.monitors.has(client)) {
+    fail("Messages for this connection would damage the file; send SYNC on a new connection.");
+  }
+}
+
+function sync(_: Args, client: Client): Promise<Reply> {
+  return new RdbTransfer(client).run(WISHES.get(client)?.scope ?? "everything");
 }

@@ -10,8 +10,7 @@ const ADVICE: Readonly<Record<string, string>> = {
   "function|dump function|restore":
     "Copy libraries with FUNCTION LIST WITHCODE and FUNCTION LOAD, or with `kvnode import`.",
   swapdb: "Replace keys with RENAME or MOVE, or let the clients SELECT the other database.",
-  "sync psync replconf":
-    "Add a replica with `kvnode member`, or save the data with `kvnode backup` or `kvnode export`.",
+  psync: "Add a replica with `kvnode member`, or save the data with `redis-cli --rdb`.",
   failover: "Choose another leader with `kvnode promote`.",
   "client|pause": "Change the leader with `kvnode promote`, which needs no pause.",
   "cluster asking": "Connect to any node with a client that is not in cluster mode.",

@@ -16,9 +16,9 @@ import { weightOf } from "#core/entries/formats/packed-entry.ts";
 import { hasMetadata } from "#core/entries/formats/value.ts";
 import { isInternal, isLibraryKey } from "#core/entries/keys/internal-keys.ts";
 import { Replica } from "#core/entries/replica.ts";
-import type { CollectionShape } from "../../redis-files/rdb/write-collection.ts";
-import type { RedisRecord, UnsupportedRecord } from "../../redis-files/records.ts";
-import { storedRecords } from "../../redis-files/stored-records.ts";
+import type { CollectionShape } from "./rdb/write-collection.ts";
+import type { RedisRecord, UnsupportedRecord } from "./records.ts";
+import { storedRecords } from "./stored-records.ts";
 
 const PAGE = { members: 256, bytes: 128 * 1024 };
 
@@ -28,6 +28,8 @@ type Step = Exclude<RedisRecord, UnsupportedRecord> | undefined;
 export class Snapshot implements Disposable {
   /** That of the collection whose parts are being yielded. */
   shape: CollectionShape | undefined;
+  /** A hash keeps its mark after its last TTL has gone, which must not raise the RDB version. */
+  readonly #hasFieldTtls: boolean;
   readonly #live: Replica;
   readonly #kept = new Replica();
   readonly #listening: ReturnType<Replica["listen"]>;
@@ -44,6 +46,7 @@ export class Snapshot implements Disposable {
   readonly #doneIds = new Set<string>();
 
   constructor(replica: Replica, originMs: number) {
+    this.#hasFieldTtls = replica.hasExpiringFields;
     this.#live = replica;
     this.#sequence = replica.newest;
     this.#flushMarks = replica.flushMarks;
@@ -100,7 +103,7 @@ export class Snapshot implements Disposable {
   *#withMembers(metadata: string, records: Iterable<Step>): Generator<Step> {
     const { id, size, extra, isPacked } = parseMetadata(metadata);
     this.#id = id;
-    this.shape = { size, hasFieldTtls: extra === TTL_MARK };
+    this.shape = { size, hasFieldTtls: this.#hasFieldTtls && extra === TTL_MARK };
     yield* records;
     if (!isPacked) this.#doneIds.add(id);
   }

@@ -1,0 +1,49 @@
+/** Encodes a snapshot as an RDB file, in steps between which clients are served. */
+
+import type { YoungGarbage } from "#base/memory/young-garbage.ts";
+import type { Node } from "#core/replication/node/node.ts";
+import { RdbWriter, type RdbWriterOptions, type WrittenRdb } from "../../redis-files/rdb/write.ts";
+import type { Snapshot } from "../../redis-files/snapshot.ts";
+
+/** The garbage from encoding one byte. */
+const GARBAGE = 6;
+/** With large values, a whole step would encode many times this much. */
+const STEP_BYTES_MAX = 1024 * 1024;
+/** As the replaced entries reach these shares of the limits, the work stops resting, and ends. */
+export const KEPT_SHARE = { hurrying: 1 / 32, most: 1 / 4 };
+
+export interface EncodingOptions extends RdbWriterOptions {
+  readonly node: Node;
+  readonly garbage: YoungGarbage | undefined;
+  readonly signal: AbortSignal;
+  /** Whether a supervisor is waiting, so that the work takes no rests. */
+  readonly isUrgent?: boolean;
+  /** The next step waits for the result. It must enforce `KEPT_SHARE.most`. */
+  afterStep(): Promise<void> | undefined;
+}
+
+export async function encodeSnapshot(
+  snapshot: Snapshot,
+  options: EncodingOptions,
+): Promise<WrittenRdb> {
+  const { node, garbage, signal, isUrgent } = options;
+  let stepBytes = 0;
+  const write = (chunk: Buffer) => {
+    stepBytes += chunk.length;
+    options.write(chunk);
+    garbage?.made(GARBAGE * chunk.length);
+  };
+  const writer = new RdbWriter({ ...options, write });
+  const { scheduler } = node.clock;
+  const hurried = scheduler.slice(signal);
+  let slice = isUrgent ? hurried : scheduler.pacer.slice(signal);
+  for (const record of snapshot.records()) {
+    if (record !== undefined) writer.add(record, snapshot.shape);
+    if (!slice.over && stepBytes < STEP_BYTES_MAX) continue;
+    stepBytes = 0;
+    await options.afterStep();
+    if (snapshot.keptBytes > KEPT_SHARE.hurrying * node.memory.limitBytes) slice = hurried;
+    await slice.next();
+  }
+  return writer.end();
+}
