@@ -59,7 +59,7 @@ test.each(["SMEMBERS s", "SINTER s s", "SUNION s", "SDIFF s t", "SORT s BY nosor
   },
 );
 
-test("the order of insertion ends above 64 members, and a copy has its source's order", async () => {
+test("the order of insertion ends above 64 members, also for a copy", async () => {
   const names = times(64, (at) => `m${99 - at}`);
   const add = `SADD s ${names.join(" ")}`;
   expect(await listed(`${add}|SMEMBERS s`)).toBe(names.join(" "));
