@@ -1,6 +1,7 @@
 /** DUMP and RESTORE between kvnode and real servers. kvnode is reached through a follower. */
 import { beforeAll, describe, expect, test } from "bun:test";
 import { payloadIn, sealed } from "../../support/data/dump-payloads.ts";
+import { type Unordered, unorderedIn } from "../../support/data/member-order.ts";
 import { dumpServer, fillServer, runCommands } from "../../support/data/redis-dataset.ts";
 import { freePort, HOST } from "../../support/processes/free-port.ts";
 import { startRedisServer } from "../../support/processes/redis-server.ts";
@@ -31,7 +32,7 @@ function start(program = REFERENCES["Redis 7.4"].program, flags = STRICT) {
   return startRedisServer({ directory: directory(), program, flags });
 }
 
-async function fill(port: number, hasFieldTtls: boolean) {
+async function fill(port: number, hasFieldTtls: boolean, unordered?: Unordered) {
   await runCommands(port, [
     ["FLUSHALL"],
     ["PFADD", "sparse", "a", "b"],
@@ -40,11 +41,11 @@ async function fill(port: number, hasFieldTtls: boolean) {
   ]);
   const options = { ...SIZES, seed: SEED, hasFieldTtls, hasLibraries: false, databases: [0] };
   await fillServer(port, options);
-  return await dumpServer(port);
+  return await dumpServer(port, unordered);
 }
 
 /** Replaces all keys of the target, and returns its data. */
-async function copy(from: number, to: number) {
+async function copy(from: number, to: number, unordered?: Unordered) {
   const [keys] = (await runCommands(from, [["KEYS", "*"]])) as [string[]];
   const read = async (name: string) => {
     const commands = keys.map((key) => [name, key]);
@@ -56,7 +57,7 @@ async function copy(from: number, to: number) {
     ["FLUSHALL"],
     ...keys.map((key, at) => ["RESTORE", key, `${expiries[at]}`, `${payloads[at]}`, "ABSTTL"]),
   ]);
-  return await dumpServer(to);
+  return await dumpServer(to, unordered);
 }
 
 describe.if(hasReference())("with Redis 7.4", () => {
@@ -168,8 +169,9 @@ const OTHERS = [
 for (const { name, program, isPresent } of OTHERS) {
   test.if(LONG_SUITE && isPresent)(`random values of ${name} go to kvnode and back`, async () => {
     await using server = await start(program);
-    const original = await fill(server.port, name !== "the system's Redis");
-    expect(await copy(server.port, kvnode)).toEqual(original);
+    const unordered = unorderedIn(program);
+    const original = await fill(server.port, name !== "the system's Redis", unordered);
+    expect(await copy(server.port, kvnode, unordered)).toEqual(original);
     // A value that needs a later version of Redis's format can't go back.
     const versionMax = { "the system's Redis": 10, Valkey: 11 }[name] ?? 12;
     const script = `local removed = {}
@@ -184,6 +186,6 @@ for (const { name, program, isPresent } of OTHERS) {
       expect(key).toStartWith(name === "Valkey" ? "hash:" : "set:");
       delete original.keys[`0:${key}`];
     }
-    expect(await copy(kvnode, server.port)).toEqual(original);
+    expect(await copy(kvnode, server.port, unordered)).toEqual(original);
   });
 }
