@@ -68,6 +68,18 @@ describe.if(hasReference())("with Redis 7.4", () => {
     expect(await copy(redis.port, kvnode)).toEqual(original);
   });
 
+  describe.if(LONG_SUITE)("and a partitioned cluster", () => {
+    nodes.endWith("this block");
+
+    test("random values are restored at one worker, and dumped at another", async () => {
+      const { workers } = await nodes.cluster(directory(), {});
+      await using redis = await start();
+      const original = await fill(redis.port, true);
+      expect(await copy(redis.port, portOf(workers[0]))).toEqual(original);
+      expect(await copy(portOf(workers[1]), redis.port)).toEqual(original);
+    });
+  });
+
   test("small values keep their order, in the lowest version that holds them", async () => {
     await using server = await start();
     using redis = new Wire(server.port);
