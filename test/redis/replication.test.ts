@@ -6,6 +6,7 @@ import { dial, redisNodes } from "./nodes.ts";
 import { bulk, encode, OK } from "./wire.ts";
 
 const { nodes } = redisNodes();
+nodes.endWith("each test");
 
 const numberIn = (reply: string) => Number(reply.split("\r\n")[1]);
 
@@ -13,6 +14,7 @@ describe("on a lagging follower", () => {
   let leader: GroupNode;
   let follower: GroupNode;
 
+  nodes.endWith("this block");
   beforeAll(async () => {
     // Fresh reads would hide a failure to track what the connection has written.
     const env = { WRITE_QUORUM: "0", MIN_DELAY: "40ms", READ_LEVEL: "local" };
@@ -98,6 +100,7 @@ describe("on a lagging follower", () => {
 describe("in a group with automatic failover", () => {
   let group: [GroupNode, GroupNode, GroupNode];
 
+  nodes.endWith("this block");
   beforeAll(async () => {
     group = await nodes.group({ WRITE_QUORUM: "1", FAILOVER_TIMEOUT: "1s" });
   });

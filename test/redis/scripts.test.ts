@@ -7,6 +7,7 @@ import { dial, redisNodes } from "./nodes.ts";
 import { bulk, type Line, OK, times } from "./wire.ts";
 
 const { nodes, directory } = redisNodes();
+nodes.endWith("each test");
 const NIL = "$-1\r\n";
 const INCREMENT = "return redis.call('incr', KEYS[1])";
 
@@ -22,6 +23,7 @@ describe("in a group", () => {
   let leader: GroupNode;
   let follower: GroupNode;
 
+  nodes.endWith("this block");
   beforeAll(async () => {
     ({ leader, follower } = await nodes.pair({
       SCRIPT_MEMORY: "16MiB",
