@@ -26,12 +26,18 @@ const LATE_JIT = {
 
 /**
  * The test processes use huge pages and keep freed memory for a while, which saves a tenth of their
- * CPU time. `startKvnode` does not pass these on, because tests judge the memory of nodes.
+ * CPU time. test/support/processes/runtime-tuning.ts decides which variables a node inherits.
  */
 const FEWER_PAGE_FAULTS = {
   MIMALLOC_ALLOW_THP: "1",
   MIMALLOC_PURGE_DELAY: "10000",
   MIMALLOC_PURGE_HOLES: "0",
+};
+
+/** The runtime's periodic collections take about a quarter of an idle node's CPU time. */
+const FEWER_COLLECTIONS = {
+  BUN_GC_TIMER_DISABLE: "1",
+  BUN_JSC_largeHeapSize: String(32 * 2 ** 20),
 };
 
 /**
@@ -57,7 +63,8 @@ export function runInParallel(run) {
   // Isolation would load and compile the sources again for each of several hundred files.
   const args = ["--only-failures", `--parallel=${workers}`, "--no-isolate"];
   args.push(`--timings=${writeTimings(run.files ?? [])}`);
-  const env = { ...run.env, ...LATE_JIT, ...FEWER_PAGE_FAULTS, TEST_WORKERS: workers };
+  const tuning = { ...LATE_JIT, ...FEWER_PAGE_FAULTS, ...FEWER_COLLECTIONS };
+  const env = { ...run.env, ...tuning, TEST_WORKERS: workers };
   return runTests({ ...run, args, env });
 }
 

@@ -123,7 +123,9 @@ describe.concurrent("kvnode grade", () => {
     // On Linux, the peak of a process starts at its parent's, so the parent must be a small one.
     const measure = `const { exitCode, resourceUsage } = Bun.spawnSync(${JSON.stringify(command)});
       console.log(JSON.stringify([exitCode, resourceUsage.maxRSS]));`;
-    await using parent = Bun.spawn([process.execPath, "--eval", measure]);
+    // The environment of a parallel run would change when memory is freed.
+    const env = { PATH: process.env.PATH };
+    await using parent = Bun.spawn([process.execPath, "--eval", measure], { env });
     const [code, peakBytes] = JSON.parse(await new Response(parent.stdout).text());
     expect(code).toBe(3);
     expect(peakBytes).toBeWithin(2 ** 20, 400 * 2 ** 20);

@@ -14,6 +14,7 @@ import {
   waitUntilReady,
 } from "../support/processes/kvnode-process.ts";
 import { startAlone } from "../support/processes/long-command.ts";
+import { MEMORY_AS_SHIPPED } from "../support/processes/runtime-tuning.ts";
 import { byTier } from "../support/runner/tier.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
 
@@ -41,7 +42,7 @@ async function writeMegabytes(node: GroupNode, key: string, count: number): Prom
 }
 
 test("a watcher that stops reading uses bounded memory and gets the newest value", async () => {
-  const node = await startAlone();
+  const node = await startAlone(MEMORY_AS_SHIPPED);
   await writeMegabytes(node, "watched", 100);
   const watcher = connect(portOf(node), "127.0.0.1");
   watcher.write("GET /watch?after=now HTTP/1.1\r\nHost: node\r\n\r\n");

@@ -13,6 +13,7 @@ import {
   startNode,
   waitUntilReady,
 } from "../support/processes/kvnode-process.ts";
+import { MEMORY_AS_SHIPPED } from "../support/processes/runtime-tuning.ts";
 import { FAST_ROOT, temporaryDirectories } from "../support/runner/temporary-directory.ts";
 import { LONG_SUITE } from "../support/runner/tier.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
@@ -44,7 +45,7 @@ async function start(shape: Shape, options: { durable: boolean; replicas?: numbe
   const [controllerPort, redisPort = 0, ...ports] = freePorts(4);
   const addresses = ports.map((port) => `127.0.0.1:${port}`);
   const directory = newDirectory();
-  const common = { ...RUNTIME_ENVIRONMENT, HOST: "127.0.0.1" };
+  const common = { ...RUNTIME_ENVIRONMENT, ...MEMORY_AS_SHIPPED, HOST: "127.0.0.1" };
   const controller = `127.0.0.1:${controllerPort}`;
   const cluster = { PARTITIONS: "8", REPLICAS: `${replicas}`, WRITE_QUORUM: `${replicas}` };
   const worker = { ...cluster, ROLE: "worker", CONTROLLER: controller };

@@ -14,6 +14,7 @@ import { withLag } from "../faults/lagging-follower.ts";
 import { type WaitOptions, waitUntil } from "../runner/wait-until.ts";
 import { asRedisServer } from "./as-redis-server.ts";
 import { freePorts } from "./free-port.ts";
+import { tuningFor } from "./runtime-tuning.ts";
 
 const ROOT = resolve(import.meta.dir, "../../..");
 
@@ -21,11 +22,6 @@ const ROOT = resolve(import.meta.dir, "../../..");
 export const KVNODE_COMMAND: readonly string[] = process.env.KVNODE_BINARY
   ? [resolve(process.env.KVNODE_BINARY)]
   : [process.execPath, resolve(ROOT, "src/main.ts")];
-
-/** A parallel run delays the optimizing compilers, to save CPU time. See scripts/tests.mjs. */
-const JIT_THRESHOLDS = Object.fromEntries(
-  Object.entries(process.env).filter(([name]) => name.startsWith("BUN_JSC_threshold")),
-);
 
 /** Lets a test inject faults into a node's links, as `kvnode cluster` does. */
 export const LINK_FAULTS = { [STOP_WITH_STDIN]: "1", [LINK_RULES]: "[]" };
@@ -98,7 +94,7 @@ export function startKvnode(args: readonly string[], launch: Launch = {}): Kvnod
   const errorFile = logFile && `${logFile}.stderr`;
   const child = Bun.spawn([...(launch.command ?? KVNODE_COMMAND), ...args], {
     cwd: launch.cwd ?? ROOT,
-    env: withLag({ ...JIT_THRESHOLDS, PATH, HOME, ...launch.env }),
+    env: withLag({ ...tuningFor(args, launch.env), PATH, HOME, ...launch.env }),
     stdin: launch.stdin === undefined ? noInput : new Blob([launch.stdin]),
     stdout: logFile ? Bun.file(logFile) : "pipe",
     stderr: errorFile ? Bun.file(errorFile) : "pipe",
