@@ -62,12 +62,18 @@ test.if(hasReference())("the guide's commands move in and out beside live queues
   for (const text of [FOLLOWING, CURRENT, WRITTEN]) expect(GUIDE).toContain(`\`${text}\``);
 });
 
-/** For a minute, something of each kind expires every 20 ms. */
+/**
+ * For a minute, something of each kind expires at least every 100 ms, and so during any last pass.
+ * Small keys take most of the first copy's time.
+ */
 const EXPIRING = `for i = 1, 3000 do
-  redis.call('SET', 'session:' .. i, 1, 'PX', 20 * i)
   redis.call('HSET', 'online', 'lasting:' .. i, 1)
+  redis.call('HSETEX', 'online', 'PX', 20 * i, 'FIELDS', 1, 'field:' .. i, 1)
+end
+for i = 1, 3000, ${byTier({ all: 5, long: 1 })} do
+  redis.call('SET', 'session:' .. i, 1, 'PX', 20 * i)
   redis.call('HSET', 'cart:' .. i, 'owner', 1)
-  for _, key in ipairs({ 'online', 'cart:' .. i, 'code:' .. i }) do
+  for _, key in ipairs({ 'cart:' .. i, 'code:' .. i }) do
     redis.call('HSETEX', key, 'PX', 20 * i, 'FIELDS', 1, 'field:' .. i, 1)
   end
 end`;
@@ -76,6 +82,8 @@ describe.if(hasReference("Redis 8"))("expiring keys and fields", () => {
   async function expiring(source: Reference = "Redis 8") {
     const [from, to] = await Promise.all([redis("--hz 100", source), kvnode()]);
     await from.client.eval(EXPIRING, 0);
+    // On a slow machine, the other fields with a TTL may all expire before the test ends.
+    await from.client.call("hsetex", "online", "EX", 3_600, "FIELDS", 1, "late", 1);
     return { from, to, running: await follow(from, to) };
   }
 
@@ -89,10 +97,8 @@ describe.if(hasReference("Redis 8"))("expiring keys and fields", () => {
       const { code, stderr } = await running.stop();
       await stop();
       expect([code, stderr]).toEqual([0, expect.stringContaining(CURRENT)]);
-      expect(Number(await to.client.call("httl", "online", "FIELDS", 1, "field:3000"))).toBeWithin(
-        1,
-        62,
-      );
+      const ttl = Number(await to.client.call("httl", "online", "FIELDS", 1, "late"));
+      expect(ttl).toBeWithin(3_400, 3_602);
       expect(await to.client.hget("online", "field:1")).toBeNull();
     },
   );
