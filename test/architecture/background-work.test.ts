@@ -45,7 +45,6 @@ const TIMERS = {
   "core/replication/node/node.ts": 4,
   "core/replication/node/row-writer.ts": 1,
   // They continue a client's request, or its replication.
-  "core/engine/flush/sweep.ts": 1,
   "core/engine/serving.ts": 1,
   "core/replication/follower/read-barriers.ts": 3,
   "core/replication/leader/delay-line.ts": 1,

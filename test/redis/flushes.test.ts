@@ -6,7 +6,7 @@ import { start } from "../support/processes/beside-files.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
 import { expectWholeTransactions, fill, LARGE, MAX_MEMORY, SMALL } from "./flushing.ts";
 import { dial, redisNodes } from "./nodes.ts";
-import { bulk, Wire } from "./wire.ts";
+import { bulk, OK, times, Wire } from "./wire.ts";
 
 const { nodes, directory } = redisNodes();
 nodes.endWith("each test");
@@ -52,15 +52,21 @@ describe("a flush through a follower", () => {
 });
 
 test("after a kill during a large flush, no old key is read or saved", async () => {
-  const [folder, options] = [directory(), { env: { KVNODE_MAX_MEMORY: MAX_MEMORY } }];
-  await using first = await start(folder, [], options);
+  const folder = directory();
+  await using first = await start(folder);
   using wire = new Wire(first.port);
-  await fill(wire, LARGE);
-  await wire.ask("SET sign 1");
-  await wire.send("FLUSHDB\r\n");
-  await waitUntil(async () => (await first.ask("SET sign 2 NX")) === "OK");
+  await wire.ask(["MSET", ...times(21_000, (at) => [`old:${at}`, "x".repeat(100)]).flat()]);
+  // A full node must accept the write after the flush.
+  const usedBytes = /used_memory:(\d+)/.exec(await wire.ask("INFO memory"))?.[1];
+  await wire.ask(`CONFIG SET maxmemory ${Math.floor(0.99 * Number(usedBytes))}`);
+  expect(await wire.pipelined(["SET sign 1", "FLUSHDB", "SET sign 1", "INFO keyspace"])).toEqual([
+    expect.stringMatching(/^-OOM /),
+    OK,
+    OK,
+    expect.stringContaining("db0:keys=1,"),
+  ]);
   await first.stop("SIGKILL");
-  await using second = await start(folder, [], options);
+  await using second = await start(folder);
   await second.ask("SAVE");
   expect(readRdbFile(join(folder, "dump.rdb")).records).toMatchObject([{ key: "sign" }]);
   expect(await second.ask("DBSIZE")).toBe(1);

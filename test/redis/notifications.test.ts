@@ -193,9 +193,9 @@ const GENERIC = fc.oneof(
   line(of("SETRANGE|SETEX"), key, of("500 1")),
   of("DEL @a @b @c|FLUSHALL"),
 );
-/** Scripts can't flush. Redis does not report a BITFIELD that grows its string and then fails. */
+/** Redis does not report a BITFIELD that grows its string and then fails. */
 const [STRINGS, BITS, COUNTS] = [GENERIC, BITMAPS.command, HYPERLOGLOGS.command].map((all) => ({
-  command: all.filter((one) => !/^FLUSHALL| FAIL/i.test(one)),
+  command: all.filter((one) => !/ FAIL/i.test(one)),
 }));
 const TYPES = {
   STRINGS,

@@ -7,7 +7,6 @@ import type { Random } from "#base/random.ts";
 import type { KvService } from "#core/contracts/interfaces/service.ts";
 import type { Operation } from "#core/contracts/requests/operations.ts";
 import type { TransactionAnswer } from "#core/contracts/requests/transaction.ts";
-import { FLUSHED_KEYS_MAX } from "#core/engine/flush/flush.ts";
 import { bytesOf } from "#core/entries/formats/value.ts";
 import { storedKey } from "#core/entries/keys/databases.ts";
 import { createStream } from "#playground/simulation/draw.ts";
@@ -94,7 +93,7 @@ export class FlushClients<M extends NodeMachine> {
   ask(slot: number, kind: FlushRequest, ended: Ended = () => {}): void {
     if (kind === "write") this.#write(slot, ended);
     else if (kind === "read") this.#read(slot, ended);
-    else this.#flush(slot, kind === "mark" ? 0 : FLUSHED_KEYS_MAX, ended);
+    else this.#flush(slot, kind === "mark" ? 0 : this.#keys.length, ended);
   }
 
   #next(): void {

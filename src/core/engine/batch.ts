@@ -84,7 +84,8 @@ export class Batch implements Waiter, KeyFilter, OpenBatch {
   #running: Request | undefined;
   #ownKeys: ReadonlySet<string> | undefined;
   #needsClock = false;
-  #hasFlushMark = false;
+  /** Those of its flush mark, which must be its last write. */
+  #markedPrefixes: View["markedPrefixes"];
   /** Whether all of its writers are plain, so that the group may have no metadata entry. */
   #isPlain = true;
   /** The work done so far. It is infinite once a request has learned the batch's version. */
@@ -117,7 +118,7 @@ export class Batch implements Waiter, KeyFilter, OpenBatch {
    */
   accepts(request: Request): boolean {
     if (this.#writes === undefined) return true;
-    if (this.#bytes > BYTES_MAX || this.#hasFlushMark || !request.mayJoin) return false;
+    if (this.#bytes > BYTES_MAX || this.#markedPrefixes || !request.mayJoin) return false;
     const writes = this.#writes;
     // Only the metadata entry makes an election keep two keys under one version.
     if (this.#isPlain && request.isPlain() && !request.keys().every((key) => writes.get(key))) {
@@ -265,7 +266,7 @@ export class Batch implements Waiter, KeyFilter, OpenBatch {
     if (INJECTED_BUG === "record-apart") proposeBeforeRecord(items, this.#leader);
     if (INJECTED_BUG === "chunk-apart") proposeFirstChunk(items, this.#leader);
     this.#sequence = this.#leader.propose(items, this);
-    if (this.#hasFlushMark) this.#parts.sweep.begin();
+    if (this.#markedPrefixes) this.#parts.sweep.marked(this.#markedPrefixes);
     this.#traces?.forEach((trace, key) => {
       trace.sequence = this.#sequence;
       this.#parts.traced.set(key, this.#sequence);
@@ -312,7 +313,7 @@ export class Batch implements Waiter, KeyFilter, OpenBatch {
       this.#needsClock ||= !this.#parts.clock.isCommitted(view.clockMs);
     }
     this.#evictBytes += evictBytes;
-    this.#hasFlushMark = view.hasFlushMark;
+    this.#markedPrefixes = view.markedPrefixes;
     this.#pending?.endRequest(true);
     this.#parts.waiters.written(view.writes.items);
     this.#parts.events.written(view.writes, view.events);

@@ -131,7 +131,7 @@ export class View {
   /** See `onCommit`. */
   effects: Map<string, () => void> | undefined;
   /** Set by `markFlushed`. */
-  hasFlushMark = false;
+  markedPrefixes: readonly string[] | undefined;
   readonly #source: ReadSource;
   readonly #batch: OpenBatch;
   readonly #earlier: ByKey<Write> | undefined;
@@ -316,7 +316,9 @@ export class View {
    */
   deleteAll(prefix: string, found?: (key: string) => void): void {
     this.#source.observer?.flushes(prefix);
+    const { replica } = this.#source;
     for (const key of this.listing.from(prefix)) {
+      if (replica.flushMarks?.hides(replica.outline(key)) && !this.#written(key)) continue;
       if (found !== undefined && this.live(this.#outline(key, true))) found(key);
       this.work.wrote("keys", this.#store({ key, value: undefined }), key.length);
     }
@@ -326,7 +328,7 @@ export class View {
   markFlushed(prefixes: readonly string[]): void {
     for (const prefix of prefixes) this.#source.observer?.flushes(prefix);
     this.put(FLUSH_KEY, { value: FlushMarks.format(prefixes, this.#source.replica.flushMarks) });
-    this.hasFlushMark = true;
+    this.markedPrefixes = prefixes;
   }
 
   // The following methods are for the classes in types/.

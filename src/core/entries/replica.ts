@@ -20,7 +20,7 @@ import type { ImageReader, ImageWriter } from "./formats/image.ts";
 import type { Piece } from "./formats/json-string.ts";
 import { weightOf } from "./formats/packed-entry.ts";
 import type { IndexedStore } from "./indexed-store.ts";
-import type { DatabaseStats } from "./indexes/database-counts.ts";
+import type { CountsSinceFlush, DatabaseStats } from "./indexes/database-counts.ts";
 import {
   type ChangeListener,
   type Digest,
@@ -32,7 +32,7 @@ import type { Recent } from "./indexes/recent.ts";
 import { RemovalHistory } from "./indexes/removals.ts";
 import { KeyRanks } from "./key-ranks.ts";
 import { type KeyRange, walkAll, walkRange } from "./key-walk.ts";
-import { ALL_DATABASES, type EvictionScope } from "./keys/databases.ts";
+import { ALL_DATABASES, databaseOf, type EvictionScope } from "./keys/databases.ts";
 import type { CollectionIndex } from "./store/collection-index.ts";
 import type { EntryStore, LoadOrder, RunStart } from "./store/entry-store.ts";
 import { ExpiryIndex } from "./store/expiry-index.ts";
@@ -167,7 +167,18 @@ export class Replica {
 
   /** Counts the keys of one database. `nowMs` reads the group clock. */
   databaseStats(database: number, nowMs: () => number): DatabaseStats {
-    return this.#data.live.countsOf(database).stats(nowMs);
+    const { live } = this.#data;
+    return (live.sinceFlush.of(database) ?? live.countsOf(database)).stats(nowMs);
+  }
+
+  get countsSinceFlush(): CountsSinceFlush {
+    return this.#data.live.sinceFlush;
+  }
+
+  /** Whether `databaseStats` includes keys that a flush hides. */
+  countsHiddenKeys(database: number): boolean {
+    const isMarked = this.flushMarks?.prefixes.some((prefix) => databaseOf(prefix) === database);
+    return isMarked === true && this.countsSinceFlush.of(database) === undefined;
   }
 
   /** How many internal keys have a value, apart from the members of collections. */

@@ -250,8 +250,8 @@ export class Service {
     return total;
   }
 
-  isFlushing(): boolean {
-    return this.#node.groups.values().some(({ reads }) => reads.flushMarks !== undefined);
+  countsHiddenKeys(database: number): boolean {
+    return this.#node.groups.values().some(({ replica }) => replica.countsHiddenKeys(database));
   }
 
   #atLeader<R, A>(

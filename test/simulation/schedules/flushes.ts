@@ -38,21 +38,20 @@ export function markLost(stage: Stage): void {
   run(1, "read");
 }
 
-/** The sweep and a write beside it reach no follower, so the next leader must sweep again. */
+/** The leader fails as soon as a mark's deletion has overtaken its sweep at both followers. */
 export function sweepLost(stage: Stage): void {
-  const { clients, run } = filled(stage);
-  stage.delayWrites(0, 100);
-  clients.ask(0, "mark");
-  stage.pass(5);
-  // This replaces two hidden keys as soon as the mark is committed, so the sweep passes them.
-  clients.ask(0, "write");
-  stage.delayWrites(0, 1_900);
-  // If the leader deletes the mark meanwhile, that deletion does arrive.
-  stage.world.runUntil(() => stage.at(0).process?.service.isFlushing() === false, 300);
-  stage.delayWrites(0, 0);
-  stage.pass(200);
+  const { run } = filled(stage);
+  const replicas = () => [1, 2].flatMap((slot) => stage.at(slot).process?.node.group.replica ?? []);
+  for (let round = 0; round < 12; round++) {
+    stage.delayWrites(0, 0);
+    run(0, "write");
+    run(0, "mark");
+    stage.delayWrites(0, 0, 400);
+    stage.until("both followers have the mark", () => replicas().every((it) => it.flushMarks));
+    stage.until("one has its deletion", () => replicas().some((it) => !it.flushMarks));
+    if (replicas().every(({ keys }) => keys > 0)) break;
+    stage.pass(400);
+  }
   failOver(stage, 1, 2);
-  run(1, "read");
-  stage.pass(1_000);
   run(1, "read");
 }

@@ -208,7 +208,7 @@ export interface KvService {
   /** Counts one database's share of the keys in `status`, whatever their number. */
   databaseStats(database: number): DatabaseStats;
   /** Whether those counts include keys that a flush hides. */
-  isFlushing(): boolean;
+  countsHiddenKeys(database: number): boolean;
   /** The backup format that this node's replicas need. */
   backupFormat(): number;
   /** How many keys and members there are. A worker estimates it from its own replicas. */

@@ -1,8 +1,6 @@
 /** Writes a flush as tombstones or as a mark; see DESIGN.md. */
 import type { View } from "../view.ts";
 
-/** Deleting this many keys in one batch blocks a slow node for about a second. */
-export const FLUSHED_KEYS_MAX = 200_000;
 /** Beside a watch, a backup or a save, the node also copies the values that it deletes. */
 const FLUSHED_BYTES_MAX = 256 * 1024 ** 2;
 

@@ -1,32 +1,31 @@
 /** Deletes the keys that a flush mark hides, and then the mark; see DESIGN.md. */
-import type { Cancel } from "#base/clock.ts";
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
 import type { Proposer } from "../../contracts/interfaces/proposer.ts";
 import { FLUSH_KEY } from "../../entries/flush-marks.ts";
 import type { Write } from "../../entries/formats/entry.ts";
 import type { KeyRange } from "../../entries/key-walk.ts";
 import type { Waiters } from "../blocking/waiters.ts";
+import { PacedWrites } from "../paced-writes.ts";
 
-/** A portion takes a few milliseconds. Watchers make the node decode the values that it deletes. */
-const PORTION = { deleted: 1_000, passed: 8_000, bytes: 8 * 1024 * 1024 };
-/** Several portions share a round trip, which matters on a distant link. */
-const UNCOMMITTED_PORTIONS_MAX = 8;
+/** A portion also ends at this size of its keys and values, which watchers make the node decode. */
+const PORTION_BYTES_MAX = 8 * 1024 * 1024;
 
 export class FlushSweep {
   readonly #leader: Proposer;
   readonly #waiters: Waiters;
+  readonly #writes: PacedWrites;
   /** The sequence number of the mark. Undefined if there is none. */
   #mark: number | undefined;
   /** What is left to walk, from the last range to the first. */
   #ranges: KeyRange[] = [];
-  /** The leader's sequence number after each portion that may be uncommitted. */
-  #uncommitted: number[] = [];
-  #cancelNext: Cancel | undefined;
+  /** The leader's sequence number after the latest portion. */
+  #sweptAt = 0;
 
   constructor(leader: Proposer, waiters: Waiters) {
     this.#leader = leader;
     this.#waiters = waiters;
-    this.begin();
+    this.#writes = new PacedWrites(leader, { portion: (limit) => this.#portion(limit) });
+    this.#begin();
   }
 
   /** Whether requests must wait, because an election could still bring the hidden keys back. */
@@ -35,49 +34,55 @@ export class FlushSweep {
     return !this.#leader.isCommitted(this.#mark);
   }
 
+  /** Called right after a mark for these prefixes was proposed. */
+  marked(prefixes: readonly string[]): void {
+    const { replica, sequence } = this.#leader;
+    for (const prefix of prefixes) replica.countsSinceFlush.begin(prefix, sequence);
+    this.#begin();
+  }
+
+  /** Called after each commit, and periodically. */
+  wake(): void {
+    if (this.#mark !== undefined) this.#writes.wake();
+  }
+
+  stop(): void {
+    this.#writes.hasEnded = true;
+    this.#end();
+  }
+
   /** Starts over with the replica's mark, which this leader has proposed or inherited. */
-  begin(): void {
+  #begin(): void {
     const { replica } = this.#leader;
     if (replica.flushMarks === undefined) return;
     this.#mark = replica.sequenceOf(FLUSH_KEY);
     this.#ranges = replica.flushMarks.prefixes.map((prefix) => ({ prefix, after: null }));
   }
 
-  /** Called after each commit, and periodically. */
-  wake(): void {
-    if (this.#mark !== undefined) this.#cancelNext ??= this.#leader.after(0, this.#step);
-  }
-
-  stop(): void {
+  #end(): void {
     this.#mark = undefined;
-    this.#cancelNext?.();
+    this.#leader.replica.countsSinceFlush.end();
   }
 
-  readonly #step = (): void => {
+  #portion(limit: number): number {
     const leader = this.#leader;
-    this.#cancelNext = undefined;
-    this.#uncommitted = this.#uncommitted.filter((sequence) => sequence > leader.commitWatermark);
-    if (this.isMarkUncommitted || leader.refusal !== undefined) return;
+    if (this.#mark === undefined || this.isMarkUncommitted) return 0;
     if (this.#ranges.length > 0) {
-      if (this.#uncommitted.length < UNCOMMITTED_PORTIONS_MAX) this.#deletePortion();
-    } else if (this.#uncommitted.length === 0 || INJECTED_BUG === "flush-ended-early") {
-      this.#mark = undefined;
-      leader.propose([{ key: FLUSH_KEY, value: undefined }], undefined);
-    }
-  };
-
-  #deletePortion(): void {
-    const leader = this.#leader;
-    const tombstones = this.#nextTombstones();
-    if (tombstones.length > 0) {
-      leader.propose(tombstones, undefined);
+      const tombstones = this.#nextTombstones(limit);
+      if (tombstones.length > 0) leader.propose(tombstones, undefined);
       this.#waiters.written(tombstones);
+      this.#sweptAt = leader.sequence;
+      return limit;
     }
-    this.#uncommitted.push(leader.sequence);
-    this.wake();
+    if (leader.commitWatermark >= this.#sweptAt || INJECTED_BUG === "flush-ended-early") {
+      leader.propose([{ key: FLUSH_KEY, value: undefined }], undefined);
+      this.#end();
+    }
+    return 0;
   }
 
-  #nextTombstones(): Write[] {
+  /** Passes the next `limit` keys. */
+  #nextTombstones(limit: number): Write[] {
     const { replica } = this.#leader;
     const { flushMarks } = replica;
     const tombstones: Write[] = [];
@@ -89,8 +94,7 @@ export class FlushSweep {
           tombstones.push({ key, value: undefined });
           bytes += key.length + valueBytes;
         }
-        const hasRoom = tombstones.length < PORTION.deleted && bytes < PORTION.bytes;
-        if (hasRoom && ++passed < PORTION.passed) continue;
+        if (++passed < limit && bytes < PORTION_BYTES_MAX) continue;
         this.#ranges.push({ ...range, after: key });
         return tombstones;
       }

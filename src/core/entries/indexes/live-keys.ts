@@ -7,13 +7,14 @@ import { ChunkedArray } from "../store/chunked-array.ts";
 import type { EntryStore } from "../store/entry-store.ts";
 import { ExpiryIndex } from "../store/expiry-index.ts";
 import { NO_RECORD } from "../store/places.ts";
-import { DatabaseCounts } from "./database-counts.ts";
+import { CountsSinceFlush, DatabaseCounts } from "./database-counts.ts";
 
 export class LiveKeys {
   /** Internal keys are indexed apart, because eviction must not find them. */
   readonly internalExpiries = new ExpiryIndex();
   /** Each field of a large hash that has a TTL, and each packed hash by its earliest field. */
   readonly fieldExpiries = new ExpiryIndex();
+  readonly sinceFlush = new CountsSinceFlush();
   readonly #store: EntryStore;
   readonly #databases = ALL_DATABASES.map(() => new DatabaseCounts());
   /** By database, so that eviction in one never has to pass the keys of another. */
@@ -92,7 +93,7 @@ export class LiveKeys {
   add(number: number, expiresAtMs: number | undefined): void {
     const database = this.#store.databaseOf(number);
     if (database === undefined) this.#countInternal(number, 1);
-    else this.countsOf(database).count(expiresAtMs, 1);
+    else this.#countKey(database, number, expiresAtMs, 1);
     const { records } = this.#store;
     const earliestMs = records.hasMetadata(number) ? records.earliestMs(number) : undefined;
     if (earliestMs !== undefined) this.fieldExpiries.add(number, earliestMs);
@@ -115,10 +116,16 @@ export class LiveKeys {
       return;
     }
     const expiresAtMs = this.#store.records.expiresAtMs(number);
-    this.countsOf(database).count(expiresAtMs, -1);
+    this.#countKey(database, number, expiresAtMs, -1);
     if (expiresAtMs === undefined) return;
     this.#expiries[database]?.remove(number);
     this.#expiringKeys -= 1;
+  }
+
+  #countKey(database: number, number: number, expiresAtMs: number | undefined, sign: 1 | -1): void {
+    this.countsOf(database).count(expiresAtMs, sign);
+    if (this.sinceFlush.isEmpty) return;
+    this.sinceFlush.of(database, this.#store.records.sequence(number))?.count(expiresAtMs, sign);
   }
 
   #countInternal(number: number, sign: 1 | -1): void {

@@ -40,7 +40,7 @@ export class GroupReads {
     return this.#state.leader === undefined && (loading || view.showsPartlyApplied);
   }
 
-  get flushMarks(): FlushMarks | undefined {
+  get #flushMarks(): FlushMarks | undefined {
     const { shown, replica } = this.#state;
     return shown === replica ? replica.flushMarks : FlushMarks.of(shown.get(FLUSH_KEY));
   }
@@ -48,7 +48,7 @@ export class GroupReads {
   /** Reads this replica. Throws if the key is INCOMPLETE, or may have expired in a downtime. */
   read(key: string): ReadEntry | undefined {
     const entry = this.#state.shown.get(key);
-    if (this.flushMarks?.hides(entry)) return undefined;
+    if (this.#flushMarks?.hides(entry)) return undefined;
     this.cache?.read(key);
     const read = readAt(entry, this.#hiddenUpToMs);
     if (read === undefined && entry?.expiresAtMs !== undefined) {
@@ -65,7 +65,7 @@ export class GroupReads {
 
   /** Like `read`, without decoding the entry. If it returns undefined, call `read` instead. */
   peek(key: string): BodyBytes | undefined {
-    if (this.flushMarks !== undefined) return undefined;
+    if (this.#flushMarks !== undefined) return undefined;
     const body = this.#state.shown.peek?.(key);
     if (body !== undefined) this.cache?.read(key);
     const expiresAtMs = body && expiryAt(body.bytes, body.bodyStart);
@@ -129,7 +129,7 @@ export class GroupReads {
   }
 
   #unflushed(entries: Iterable<Entry>): Iterable<Entry> {
-    return this.flushMarks?.masking(entries) ?? entries;
+    return this.#flushMarks?.masking(entries) ?? entries;
   }
 
   *#withWholeStrings(entries: Iterable<ReadEntry | undefined>): Generator<ReadEntry | undefined> {

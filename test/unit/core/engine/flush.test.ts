@@ -49,7 +49,7 @@ async function startGroup(maxMemoryBytes?: number) {
   const running = () => group.members.filter((member) => member.running);
   async function sweep() {
     held.mockRestore();
-    await group.untilHolds(() => running().every((member) => !member.service.isFlushing()));
+    await group.untilHolds(() => running().every(({ node }) => !node.group.replica.flushMarks));
   }
   const keysAt = ({ service } = group.leader) =>
     [...service.entries()].flatMap((entry) => entry?.key ?? []);
@@ -109,6 +109,18 @@ test("a second flush keeps the first one's point in time outside its own prefix"
   expect(keysAt()).toEqual(["app/late", "kept"]);
   await sweep();
   expect(keysAt()).toEqual(["app/late", "kept"]);
+});
+
+test("the leader counts only the new keys, until a flush covers a part of them", async () => {
+  const { service, ask, flush, sweep } = await startGroup();
+  await flush();
+  for (const line of ["SET a 2 EX 99", "MSET c 1 d 1", "SET c 2", "DEL b d"]) await ask(line);
+  expect(service.databaseStats(0)).toMatchObject({ keys: 2, expiring: 1 });
+  expect(service.countsHiddenKeys(0)).toBeFalse();
+  await flush({ prefix: "c" });
+  expect(service.countsHiddenKeys(0)).toBeTrue();
+  await sweep();
+  expect(service.databaseStats(0)).toMatchObject({ keys: 1, expiring: 1 });
 });
 
 test("requests that wait behind a mark stay out of its batch", async () => {
@@ -174,7 +186,7 @@ test("the next leader hides the same keys, and completes the sweep", async () =>
   group.leader.stop();
   const next = group.follower(0);
   await group.outcome(next.service.promote({ force: false }));
-  expect(next.service.isFlushing()).toBeTrue();
+  expect(next.service.countsHiddenKeys(0)).toBeTrue();
   expect(keysAt(next)).toEqual(["late"]);
   await sweep();
   expect(keysAt(group.follower(1))).toEqual(["late"]);

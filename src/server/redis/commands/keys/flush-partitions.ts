@@ -1,7 +1,6 @@
 /** Takes a flush from the client's node to every partition, and waits for their sweeps. */
 import { delay } from "#base/clock.ts";
 import { KvError } from "#base/errors.ts";
-import { FLUSHED_KEYS_MAX } from "#core/engine/flush/flush.ts";
 import type { Args } from "../../resp/parser.ts";
 import type { Client } from "../../session/client.ts";
 import { callBy } from "../toolkit/plans.ts";
@@ -11,7 +10,12 @@ import { databasesOf, FLUSH_OPTIONS, isSweeping } from "./flush-call.ts";
 const MARKS_LEVEL = 7;
 /** A worker holds each of these batches in memory until it is committed. */
 const PARTITIONS_AT_ONCE = 4;
-const POLL_EVERY_MS = 20;
+/** The most keys in one batch, which blocks a slow node for about 10 µs per key. */
+const BATCH_KEYS_MAX = { withFollowers: 200_000, alone: 20_000 };
+/** A sweep rests for a moment after each request, so frequent polls would slow it down. */
+const POLL_EVERY_MS = 200;
+/** Below this share of the memory limit, the sweep stays ahead of the client's next writes. */
+const ROOMY_SHARE = 15 / 16;
 
 export class PartitionFlush {
   readonly #name: string;
@@ -43,11 +47,29 @@ export class PartitionFlush {
   }
 
   async #withMarks(partitions: readonly number[]): Promise<void> {
-    const options = [FLUSH_OPTIONS.mayMark, String(FLUSHED_KEYS_MAX)];
-    for (const partition of await this.#flushEach(partitions, options)) {
-      do await delay(this.#client.server.clock, POLL_EVERY_MS);
-      while (isSweeping((await this.#send(partition, [FLUSH_OPTIONS.poll], false)).results));
+    const { server, token } = this.#client;
+    const isAlone = server.service.partitioned === undefined && server.peers.count === 0;
+    // Otherwise followers or counts could show the client its old keys.
+    const mayReplyEarly = isAlone && !token?.prefix;
+    const keysMax = mayReplyEarly ? BATCH_KEYS_MAX.alone : BATCH_KEYS_MAX.withFollowers;
+    const sweeping = await this.#flushEach(partitions, [FLUSH_OPTIONS.mayMark, `${keysMax}`]);
+    for (const partition of sweeping) {
+      while (!(mayReplyEarly && this.#hasRoom()) && (await this.#isSweeping(partition))) {
+        await delay(server.clock, POLL_EVERY_MS);
+      }
     }
+  }
+
+  /** Whether the node accepts writes although the hidden keys still take memory. */
+  #hasRoom(): boolean {
+    const { service, reportedBytes } = this.#client.server;
+    const { memory } = service.status();
+    if (memory === undefined || memory.eviction === "lru") return true;
+    return reportedBytes(memory.usedBytes) < ROOMY_SHARE * reportedBytes(memory.limitBytes);
+  }
+
+  async #isSweeping(partition: number): Promise<boolean> {
+    return isSweeping((await this.#send(partition, [FLUSH_OPTIONS.poll], false)).results);
   }
 
   async #withoutMarks(partitions: readonly number[]): Promise<void> {

@@ -109,7 +109,7 @@ async function count(_: Args, client: Client, rewind?: Rewind): Promise<Reply> {
   const { service } = client.server;
   const hasCount = service.partitioned === undefined && !client.token?.prefix;
   if (hasCount) await client.keyspace.untilCountable();
-  if (!hasCount || service.isFlushing()) {
+  if (!hasCount || service.countsHiddenKeys(client.database)) {
     let total = 0;
     await walk(client, { ...ALL, rewind }, (page) => {
       total += page.length;
