@@ -65,7 +65,6 @@ describe.each(Object.keys(NODES) as (keyof typeof NODES)[])("at %s", (kind) => {
     ["a/../b", "b", "%2F"],
     ["a/%2E%2e/b", "b", "%2F"],
     ["a/./b", "a/b", "%2F"],
-    ["https://host/a/b/c/../d", "https://host/a/b/d", "%2F"],
     ["..", "", "?key=.."],
     [".", "", "?key=.."],
   ])("the key %s is not mistaken for %s", async (sent, taken, advice) => {

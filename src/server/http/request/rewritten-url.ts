@@ -29,8 +29,6 @@ export function routesBySegments<Handler>(handler: Handler): Record<string, Hand
   const routes: Record<string, Handler> = { "/": handler, "/kv/:s1": handler };
   let patterns = [""];
   for (let index = 0; index < SEGMENTS_MAX; index++) {
-    // Every 100 routes delay the start by 10 ms. A key that is a URL has only one empty segment.
-    if (index === WITH_EMPTY_MAX) patterns = patterns.filter((it) => emptySegmentsOf(it) <= 1);
     const full = patterns.map((pattern) => `${pattern}/:s${index}`);
     const mayBeEmpty = index > 0 && index < WITH_EMPTY_MAX;
     const withEmpty = mayBeEmpty ? patterns.map((pattern) => `${pattern}/`) : [];
@@ -42,10 +40,6 @@ export function routesBySegments<Handler>(handler: Handler): Record<string, Hand
     patterns = [...full, ...withEmpty];
   }
   return routes;
-}
-
-function emptySegmentsOf(pattern: string): number {
-  return pattern.match(/\/(?!:)/g)?.length ?? 0;
 }
 
 /** Returns an error response if the URL differs from what the client sent, or else undefined. */
