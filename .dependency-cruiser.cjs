@@ -54,7 +54,7 @@ function library(name, path) {
 /** The files of src/base that pure code may import: they use no clock, randomness or I/O. */
 const PURE_BASE =
   "^src/base/(databases|arrays|codec|collection-types|deadline-heap|invariant|errors|hash|utf8|terms|" +
-  "binary-keys|packed-keys|block-list|bytes|duration|eviction|chores|progress|value-bytes)\\.ts$";
+  "binary-keys|packed-keys|block-list|bytes|duration|eviction|chores|integers|progress|value-bytes)\\.ts$";
 
 /** The core replication logic. It depends only on its inputs, so a seed reproduces a run. */
 const PURE_REPLICATION =
@@ -262,7 +262,7 @@ module.exports = {
         // The payloads of DUMP and RESTORE.
         inside("redis-files"),
         // Scripts and the commands on collections are functions over the view.
-        "^src/core/engine/(view|work|key-events)\\.ts$",
+        "^src/core/engine/(view|work|key-events|flush/flush)\\.ts$",
         ...OUTSIDE,
       ],
       toTypes: ["^src/server/config/settings\\.ts$"],

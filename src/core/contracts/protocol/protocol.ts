@@ -6,7 +6,7 @@ import { KvError, refusal } from "#base/errors.ts";
  * the entries, frames and files of a level only when all of its nodes support them.
  *
  *   6  release 0.8. A node raises a lower stored level to this one when it starts.
- *   7  release 0.9: controller file 9, a user's rules in a forwarded script
+ *   7  release 0.9: controller file 9, flush marks, RDB downloads, a user's rules in a script
  */
 export const FEATURE_LEVEL_MIN = 6;
 export const FEATURE_LEVEL_MAX = 7;

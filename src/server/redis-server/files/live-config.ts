@@ -44,7 +44,16 @@ export class LiveConfig implements Configuration {
     };
   }
 
-  prepare(name: string, value: string): () => void {
+  prepare(name: string, value: string, refuse: (reason: string) => never): () => void {
+    try {
+      return this.#prepare(name, value);
+    } catch (error) {
+      if (error instanceof NotAllowed) refuse(error.reply);
+      throw error;
+    }
+  }
+
+  #prepare(name: string, value: string): () => void {
     if (this.#parts.saves.hasJoinedGroup) {
       throw new NotAllowed("this node has joined a group, so set it on each member at its start");
     }

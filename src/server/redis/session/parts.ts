@@ -32,8 +32,8 @@ export interface Configuration {
   /** What CONFIG GET reports instead of the values of the start. */
   readonly parameters: Readonly<Record<string, string | number>>;
   has(name: string): boolean;
-  /** Returns a function that makes the change, and can't fail. Throws NotAllowed. */
-  prepare(name: string, value: string): () => void;
+  /** Returns a function that makes the change, and can't fail. */
+  prepare(name: string, value: string, refuse: (reason: string) => never): () => void;
 }
 
 /** A leader runs commands with these, even if it has no Redis port. */

@@ -64,7 +64,7 @@ export class PartitionFlush {
   #hasRoom(): boolean {
     const { service, reportedBytes } = this.#client.server;
     const { memory } = service.status();
-    if (memory === undefined || memory.eviction === "lru") return true;
+    if (memory === undefined || (memory.eviction === "lru" && !memory.evictionDatabases)) return true;
     return reportedBytes(memory.usedBytes) < ROOMY_SHARE * reportedBytes(memory.limitBytes);
   }
 

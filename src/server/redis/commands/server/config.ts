@@ -13,7 +13,6 @@ import { transactionOf } from "#core/contracts/requests/transaction.ts";
 import { EVENT_FLAGS_KEY } from "#core/engine/key-events.ts";
 import type { View } from "#core/engine/view.ts";
 import { DATABASES } from "#core/entries/keys/databases.ts";
-import { NotAllowed } from "../../../config/setting.ts";
 import { syntaxError } from "../../resp/errors.ts";
 import type { Args } from "../../resp/parser.ts";
 import { bulk, fail, map, OK, type Reply } from "../../resp/reply.ts";
@@ -143,12 +142,7 @@ function prepare(name: string, value: string, configuration: Configuration | und
   if (configuration === undefined) {
     fail(`CONFIG SET changes only ${NOTIFY} here; set other parameters when the node starts.`);
   }
-  try {
-    return configuration.prepare(name, value);
-  } catch (error) {
-    if (error instanceof NotAllowed) refuse(name, error.reply);
-    throw error;
-  }
+  return configuration.prepare(name, value, (reason) => refuse(name, reason));
 }
 
 function refuse(name: string, reason: string): never {
