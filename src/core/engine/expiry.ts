@@ -139,11 +139,13 @@ export class Expiry {
       keys: () => [key],
       readsOnly: (test) => INJECTED_BUG === "fields-removed-early" || test.passes(key),
       isPlain: () => false,
-      evaluate: (view) => {
+      evaluate: (view, { replica }) => {
         this.#waiting.delete(key);
         // The hash may have more.
         this.#writes.wake();
         view.checked.reset(key);
+        // The fields of a flushed hash would stay due, and hold up those of other hashes.
+        if (replica.flushMarks?.hides(replica.outline(key))) view.delete(key);
         if (view.live(view.outline(key))?.type !== "hash") return;
         view.work.unheld(() => new Hash(view, key).deleteExpired(entries), Infinity);
         if (!view.has(key)) view.events?.add("g del", key);

@@ -168,6 +168,7 @@ test("a backup ends only after the sweep", async () => {
 test("a hidden key has changed for WATCH, and causes no keyspace event", async () => {
   const { group, service, events, execute, ask, flush, sweep } = await startGroup();
   await ask("SET brief 1 PX 500");
+  await ask("HSETEX fields PX 500 FIELDS 1 brief 1");
   const watched = { key: "a", version: formatVersion(service.readLocal("a") as ReadEntry) };
   events.length = 0;
   await flush();
@@ -176,6 +177,7 @@ test("a hidden key has changed for WATCH, and causes no keyspace event", async (
   await ask("DEL a");
   await ask("SET b 2");
   await group.clock.advance(2_000);
+  expect(group.leader.node.group.replica.hasExpiringFields).toBeFalse();
   await sweep();
   expect(events).toEqual(["n new b", "$ set b"]);
 });
