@@ -108,6 +108,7 @@ export const LISTED = {
     "process/warm-up.test.ts",
     "redis/collections/expiring-fields.test.ts",
     "redis/collections/many-promotions.test.ts",
+    "redis/large-flushes.test.ts",
     "redis/saturation.test.ts",
   ],
 };

@@ -134,7 +134,7 @@ async function startNode<S extends PeerSettings>(
   process: ProcessParts,
 ): Promise<Application> {
   const { configured, logger, embedder, create, extension, loadingPort } = options;
-  const { port, connections, security, stalls, stopping: signal, closeLast, fail } = process;
+  const { port, connections, security, stalls, stopping: signal, closeLast } = process;
   const { metrics, garbage, meter, faults } = host;
   const { dataDirectory: directory } = configured;
   const slowLog = new SlowLog(configured.slowlogThresholdMs, systemClock);
@@ -155,9 +155,7 @@ async function startNode<S extends PeerSettings>(
   closeLast(node);
   security.identity.source = identityOf(node);
   const releases = new ReleaseCheck({ ...parts, node, clock });
-  releases.outcome.catch(fail);
-  closeLast(releases);
-  host.accept = (link) => releases.accept(link);
+  checkLinksWith(releases, host, process);
   const peers = new Mesh({ ...served, network, clock, logger });
   closeLast(peers);
   const shared = { ...settings, logger, stalls, slowLog, version };
@@ -207,6 +205,13 @@ async function startNode<S extends PeerSettings>(
     fetch: (request) => fetchInTurn(app, request, garbage),
     end: () => endNode({ served, server, redis, callee, extension }),
   };
+}
+
+/** Passes new links through the check, whose failure ends the process. */
+function checkLinksWith(releases: ReleaseCheck, host: Host, process: ProcessParts): void {
+  releases.outcome.catch(process.fail);
+  process.closeLast(releases);
+  host.accept = (link) => releases.accept(link);
 }
 
 interface Ending {

@@ -64,7 +64,8 @@ export class PartitionFlush {
   #hasRoom(): boolean {
     const { service, reportedBytes } = this.#client.server;
     const { memory } = service.status();
-    if (memory === undefined || (memory.eviction === "lru" && !memory.evictionDatabases)) return true;
+    const evictsAnyKey = memory?.eviction === "lru" && memory.evictionDatabases === undefined;
+    if (memory === undefined || evictsAnyKey) return true;
     return reportedBytes(memory.usedBytes) < ROOMY_SHARE * reportedBytes(memory.limitBytes);
   }
 
