@@ -27,6 +27,14 @@ export class DiskSize {
     this.#random = random;
   }
 
+  /** A copy of a disk keeps the room on which its node relied when it adopted a file. */
+  copy(): DiskSize {
+    const copy = new DiskSize(this.#random);
+    copy.#bytes = this.#bytes;
+    copy.#peakBytes = this.#peakBytes;
+    return copy;
+  }
+
   spareBytes({ usedBytes, neededBytes, hasAdoptedFile }: Usage): number {
     // A node cannot give up an adopted file, nor foresee the data that arrives before its release.
     if (!hasAdoptedFile) this.#peakBytes = Number.POSITIVE_INFINITY;

@@ -50,6 +50,7 @@ export class DiskWithFiles extends InspectedDisk {
     copy.directory = this.directory.copy();
     copy.#rows = this.#rows.copy();
     copy.#adopted = this.#adopted;
+    copy.size = this.size?.copy();
     return super.copy(copy);
   }
 
