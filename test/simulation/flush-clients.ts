@@ -96,11 +96,15 @@ export class FlushClients<M extends NodeMachine> {
     else this.#flush(slot, kind === "mark" ? 0 : this.#keys.length, ended);
   }
 
-  #next(): void {
+  /** A client stays with a node that answers. */
+  #next(slot = pick(this.#random, this.#world.machines).slot): void {
     const random = this.#random;
     this.#world.clock.after(untilNextMs(random, REQUESTS_PER_SECOND), () => {
-      const { slot } = pick(random, this.#world.machines);
-      if (this.#isWorking) this.ask(slot, pick(random, KINDS), () => this.#next());
+      if (!this.#isWorking) return;
+      const kind = pick(random, KINDS);
+      this.ask(slot, kind, (answer) => this.#next(answer && slot));
+      // These few keys are swept at once, so only a request that waits for the mark meets them.
+      if (kind === "mark") this.ask(slot, "write", () => this.ask(slot, "read"));
     });
   }
 
