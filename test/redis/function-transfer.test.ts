@@ -220,7 +220,7 @@ describe.if(hasRedis())("with a real Redis", () => {
       redis.register_function('calls', function(keys, args)
         local rcall = redis.pcall
         -- redis.call('SAVE')
-        rcall("swapdb", 0, 1) redis.call('FLUSHALL') redis.call('memory', 'stats')
+        rcall("swapdb", 0, 1) redis.call('UNWATCH') redis.call('memory', 'stats')
         redis.call('GET', keys[1]) redis.call('XINFO', args[1]) redis.call('h' .. args[1])
       end)`;
     const large = `${sourceOf("large")}\n--${"x".repeat(8 * 1024 * 1024)}`;
@@ -234,10 +234,10 @@ describe.if(hasRedis())("with a real Redis", () => {
     expect(stderr).toContain("would load 1 function library (calls)");
     expect(stderr.match(/(?<=library calls calls ).*?\./g)).toEqual([
       "SWAPDB, which kvnode lacks.",
-      "FLUSHALL, which scripts may not call.",
+      "UNWATCH, which scripts may not call.",
       "MEMORY STATS, which kvnode lacks.",
     ]);
-    expect([code, stderr]).toEqual([1, expect.stringContaining("scripts may not call FLUSHALL")]);
+    expect([code, stderr]).toEqual([1, expect.stringContaining("scripts may not call UNWATCH")]);
   });
 
   test("--follow copies the libraries at its start, and their changes at its end", async () => {
