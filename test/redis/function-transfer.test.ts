@@ -227,7 +227,6 @@ describe.if(hasRedis())("with a real Redis", () => {
     for (const each of [calls, large, sourceOf("long", "f".repeat(300))]) {
       await source.function("LOAD", each);
     }
-    await source.eval("return 1", 0);
     const { code, stderr } = await runKvnode([...(await importFrom()), "--dry-run"]);
     expect(stderr).toContain("not load 1 function library (large). The libraries would exceed");
     expect(stderr).toContain("not load 1 function library (long). A library or function has a");
@@ -237,7 +236,7 @@ describe.if(hasRedis())("with a real Redis", () => {
       "UNWATCH, which scripts may not call.",
       "MEMORY STATS, which kvnode lacks.",
     ]);
-    expect([code, stderr]).toEqual([1, expect.stringContaining("scripts may not call UNWATCH")]);
+    expect(code).toBe(1);
   });
 
   test("--follow copies the libraries at its start, and their changes at its end", async () => {

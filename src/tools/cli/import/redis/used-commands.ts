@@ -23,7 +23,6 @@ export async function checkUsedCommands(primaries: readonly Server[]) {
   }
   // Loaded on demand, so that other commands start without the server's code.
   const { COMMANDS, asTyped } = await import("#server/redis/commands/table/table.ts");
-  const { runsInScripts } = await import("#server/redis/commands/table/command.ts");
   // Redis 6 counts subcommands under the name of their command.
   const known = new Set(Object.keys(COMMANDS).flatMap((name) => [name, name.split("|")[0]]));
   const refusedCommands = [...calls]
@@ -39,14 +38,6 @@ export async function checkUsedCommands(primaries: readonly Server[]) {
   else if (commandsChecked) printNote(`kvnode has every command ${used}.`);
   for (const { name, calls, advice } of refusedCommands) {
     printNote(`  ${name} (${count(calls, "call")}): ${advice}`);
-  }
-  // The statistics do not tell who ran a command. Redis lets scripts flush databases.
-  const rows = [...calls.keys()].flatMap((name) => COMMANDS[name] ?? []);
-  for (const row of rows.some(({ kind }) => kind === "script") ? rows : []) {
-    if (row.group !== "server" || row.needs !== "write" || runsInScripts(row)) continue;
-    printNote(
-      `Warning: scripts may not call ${row.typed} in kvnode; check that none of yours does.`,
-    );
   }
   if (primaries.length > 1) printNote(`kvnode has no cluster mode. ${adviceFor("cluster")}`);
   return { commandsChecked, refusedCommands };
