@@ -222,6 +222,7 @@ class LeaderEngine implements Engine {
 
   #isReady(request: Request, batch: Batch): boolean {
     const { expensive } = request;
+    if (this.#leader.isBacklogged) return false;
     if (this.#standstill.isOn || this.#parts.sweep.isMarkUncommitted) return false;
     if (this.#paused.size > 0 && this.#paused.has(request)) return false;
     // This comes first, because checking very many keys would use up every slice that it is given.
@@ -232,8 +233,10 @@ class LeaderEngine implements Engine {
     return !expensive || !this.#parts.cleanup.holdsBack(expensive);
   }
 
-  /** Whether the client of an expensive request has left, or probably has. */
-  #isUnwanted({ request: { expensive, timing }, queuedAtMs }: Ticket): boolean {
+  /** Whether a request may wait no longer: it has timed out, or its client has probably left. */
+  #isLate({ request: { expensive, timing }, deadlineMs, queuedAtMs }: Ticket): boolean {
+    if (this.#leader.isSingle) return timing?.isUnwanted(this.#leader.monotonicMs()) === true;
+    if (deadlineMs <= this.#expiredMs) return true;
     if (expensive === undefined) return false;
     if (timing?.isUnwanted(this.#leader.monotonicMs())) return true;
     return this.#parts.interpreter.isFlooded?.(expensive, queuedAtMs) === true;
@@ -266,7 +269,7 @@ class LeaderEngine implements Engine {
         batch.propose();
         batch = new Batch(this.#parts);
       }
-      const isLate = deadlineMs <= this.#expiredMs || this.#isUnwanted(ticket);
+      const isLate = this.#isLate(ticket);
       // A queue of expensive requests would otherwise keep running long after their clients left.
       const isReady =
         !(isLate && request.expensive) &&
@@ -282,12 +285,17 @@ class LeaderEngine implements Engine {
       this.#standstill.end(ticket);
       this.#serving.serve(batch);
       if (isDone) continue;
-      const isPaused = isLate && request.expensive && request.readsOnly(batch);
-      if (isLate) request.reject(isPaused ? leaderBusy() : undecided());
+      if (isLate) request.reject(this.#whyLate(request, batch));
       // Moving to the end of all its queues keeps two requests from waiting for each other.
       else this.#enqueue(request, deadlineMs);
     }
     batch.propose();
+  }
+
+  #whyLate(request: Request, batch: Batch): KvError {
+    const { isSingle, refusal: refused } = this.#leader;
+    if (refused?.code === "storage_failed" && this.#leader.writeQuorum === 0) return refused;
+    return isSingle || (request.expensive && request.readsOnly(batch)) ? leaderBusy() : undecided();
   }
 }
 

@@ -434,7 +434,7 @@ export const SETTINGS = {
     defaultText: "64MiB, at most MAX_MEMORY / 16",
     meaning:
       "The limit on writes waiting for their quorum, on large requests in progress, and on " +
-      "pub/sub. Above it, writes are refused immediately (503 overloaded).",
+      "pub/sub. Above it, writes are refused (503 overloaded), or wait on a single node.",
   }),
   MAX_CONNECTIONS: setting(count(1, 1_000_000), {
     field: "maxConnections",

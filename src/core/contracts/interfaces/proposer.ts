@@ -52,6 +52,13 @@ export interface Proposer {
   readonly partition: number | undefined;
   /** The reason why writes are rejected right now, if they are. */
   readonly refusal: KvError | undefined;
+  /**
+   * Whether it is the only node, and its disk works. Nothing that a request waits for can then fail
+   * to arrive, so the request has no deadline.
+   */
+  readonly isSingle: boolean;
+  /** Whether requests must wait for a commit, because a single node has too many pending writes. */
+  readonly isBacklogged: boolean;
   /** Not part of `refusal`, because a full group still accepts deletes. */
   readonly memory: MemoryPressure;
   /** Set while any node has tracking clients. It is told about every proposal. */

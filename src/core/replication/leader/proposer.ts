@@ -159,8 +159,22 @@ export class LeaderProposer implements Proposer {
     return this.#parts.clock.scheduler.pacer;
   }
 
+  get isSingle(): boolean {
+    const { assigned, followers } = this.#parts.leader;
+    return this.#isAlone && !assigned && followers.every(({ removed }) => removed);
+  }
+
+  get isBacklogged(): boolean {
+    return this.#isAtPendingLimit && this.isSingle;
+  }
+
+  get #isAtPendingLimit(): boolean {
+    const { leader, pendingBytes } = this.#parts;
+    return leader.pendingBytes - leader.exemptBytes >= pendingBytes;
+  }
+
   get refusal(): KvError | undefined {
-    const { host, leader, links, pendingBytes } = this.#parts;
+    const { host, leader, links } = this.#parts;
     const failure = host.storageFailure;
     if (failure !== undefined) {
       return storageFailed(failure);
@@ -171,7 +185,7 @@ export class LeaderProposer implements Proposer {
     if (leader.availableCount < leader.writeQuorum) {
       return this.memory.pausedRefusal ?? tooFewForWrites({ leader, links });
     }
-    if (leader.pendingBytes - leader.exemptBytes >= pendingBytes) {
+    if (this.#isAtPendingLimit && !this.isSingle) {
       return overloaded("Too many writes are waiting for followers", named("PENDING_BYTES"));
     }
     return undefined;

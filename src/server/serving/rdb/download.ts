@@ -111,7 +111,8 @@ export class Download {
     const { signal } = this.#stop;
     await leader.confirmLeadership();
     const isOver = () => signal.aborted || leader.commitWatermark >= sequence;
-    await poll(clock, isOver, { timeoutMs: settings.replicationTimeoutMs });
+    do await poll(clock, isOver, { timeoutMs: settings.replicationTimeoutMs });
+    while (!isOver() && leader.isSingle);
     if (!isOver()) this.fail(leader.refusal?.message ?? UNCOMMITTED);
     signal.throwIfAborted();
   }

@@ -18,6 +18,8 @@ import { Leader } from "#core/replication/leader/leader.ts";
 export const DEADLINE_MS = 5_000;
 
 export class ManualLeader implements Proposer {
+  isSingle = false;
+  readonly isBacklogged = false;
   readonly replica: Replica;
   readonly epoch = 2;
   readonly writeQuorum = 1;

@@ -2,6 +2,7 @@
 
 import { expect, test } from "bun:test";
 import type { Operation } from "#core/contracts/requests/operations.ts";
+import { Timing } from "#core/contracts/requests/timing.ts";
 import {
   asScript,
   SCRIPT_INTERPRETER,
@@ -57,4 +58,18 @@ test("scripts wait during a pause, while other requests run", async () => {
   isPaused = false;
   resume?.();
   expect(valuesOfScript(await leader.finish(answer))).toEqual(["1"]);
+});
+
+test("at a single node, a request waits for as long as its client does", async () => {
+  const leader = new ManualLeader(undefined, { ...SCRIPT_INTERPRETER, isFlooded: () => true });
+  leader.isSingle = true;
+  const timing = new Timing();
+  const first = leader.redis(increment("a"));
+  const left = leader.engine.execute({ conditions: [], operations: [increment("a")] }, timing);
+  const waiting = [leader.redis(asScript([increment("a")])), leader.redis(increment("a"))];
+  timing.isWithdrawn = () => true;
+  leader.engine.expire(60_000);
+  await expect(left).rejects.toMatchObject({ code: "overloaded", outcome: "refused" });
+  await leader.finish(Promise.all([first, ...waiting]));
+  expect(written(leader)).toEqual(["a=1", "a=3"]);
 });

@@ -116,3 +116,14 @@ test("the quorum is not lowered while the change depends on lagging followers", 
     details: { connected: 1, missing: ["http://follower2", "http://follower3"] },
   });
 });
+
+test("a single node makes the writes beyond PENDING_BYTES wait", async () => {
+  const group = await startLimited(0, { pendingBytes: PENDING_BYTES });
+  const { service } = group.leader;
+  const writes = Array.from({ length: 100 }, (_, at) => group.write(`key${at % 50}`, VALUE));
+  const last = group.write("key0", "1");
+  expect(service.counters().pendingBytes).toBeLessThan(2 * PENDING_BYTES);
+  expect(service.readiness().ready).toBe(true);
+  await group.outcome(Promise.all([...writes, last]));
+  expect(service.readLocal("key0")?.value).toBe("1");
+});
