@@ -6,7 +6,7 @@
 import type { Chore, Chores, LaneName, Step } from "../chores.ts";
 import type { Clock, StopSignal } from "../clock.ts";
 import { SharedSteps, stepUntil } from "./shared-steps.ts";
-import { type SliceSource, TimeSlice } from "./time-slice.ts";
+import { TimeSlice } from "./time-slice.ts";
 
 type PacerClock = Pick<Clock, "nowMs" | "endOfTurn" | "after">;
 
@@ -18,6 +18,19 @@ const REST = 4;
 export const CLIENTS_STAY_MS = 25;
 /** If long turns keep delaying the steps, these take a share of that delay, so that work ends. */
 const DELAYED = { share: 1 / 3, stepMsMax: 50 };
+/** A longer step has probably met a stall of the machine, which its task must not pay for. */
+const COUNTED_MS_MAX = 500;
+
+/** Work that takes steps in a lane. */
+interface Task {
+  /** The time that it has used. Time for which it did not ask counts too, so it can't save any. */
+  usedMs: number;
+}
+
+export interface PacedChore extends Chore {
+  /** Like `Pacer.charge`, and gives the lane's other tasks as much time before its next step. */
+  charge(spentMs: number): void;
+}
 
 export class Pacer implements Chores {
   readonly shared: SharedSteps;
@@ -63,18 +76,24 @@ export class Pacer implements Chores {
   /** Starts the first step of background work that a request has asked for, and ends with it. */
   slice(signal: StopSignal): TimeSlice {
     this.discountRequest();
-    return new TimeSlice(this.#lanes.bulk, signal, STEP_MS.besideClients);
+    const task = { usedMs: 0 };
+    const source = {
+      nowMs: () => this.#clock.nowMs(),
+      inOwnTurn: (run: (endsAtMs: number) => void) => this.#lanes.bulk.enqueue(task, run),
+    };
+    return new TimeSlice(source, signal, STEP_MS.besideClients);
   }
 
   chore(
     owner: { readonly hasEnded: boolean },
     lane: LaneName,
     work: (step: Step) => boolean,
-  ): Chore {
+  ): PacedChore {
     return this.#choreIn(lane, (step) => !owner.hasEnded && work(step), false);
   }
 
-  #choreIn(lane: LaneName, work: (step: Step) => boolean, isAsync: boolean): Chore {
+  #choreIn(lane: LaneName, work: (step: Step) => boolean, isAsync: boolean): PacedChore {
+    const task = { usedMs: 0 };
     let isWaiting = false;
     const run = (endsAtMs: number) => {
       isWaiting = false;
@@ -84,18 +103,25 @@ export class Pacer implements Chores {
     const wake = () => {
       if (isWaiting) return;
       isWaiting = true;
-      this.#lanes[lane].inOwnTurn(run);
+      this.#lanes[lane].enqueue(task, run);
     };
-    return { wake };
+    const charge = (spentMs: number) => {
+      task.usedMs += Math.min(spentMs, COUNTED_MS_MAX);
+      this.charge(lane, spentMs);
+    };
+    return { wake, charge };
   }
 }
 
-/** A queue of work that shares one sequence of steps and rests, oldest first. */
-class Lane implements SliceSource {
+/** Tasks that share one sequence of steps and rests. The one that has used least goes first. */
+class Lane {
   readonly #clock: PacerClock;
   readonly #aloneAtMs: () => number;
   readonly #mustGain: boolean;
-  readonly #waiting: ((endsAtMs: number) => void)[] = [];
+  readonly #waiting: { readonly task: Task; run(endsAtMs: number): void }[] = [];
+  /** The task that ran last, and what it had used before. That number only grows. */
+  #task: Task = { usedMs: 0 };
+  #usedMs = 0;
   #isScheduled = false;
   #restsUntilMs = Number.NEGATIVE_INFINITY;
   /** When the next step could have begun, and how much later the previous one did. */
@@ -113,12 +139,10 @@ class Lane implements SliceSource {
     this.#mustGain = mustGain;
   }
 
-  nowMs(): number {
-    return this.#clock.nowMs();
-  }
-
-  inOwnTurn(run: (endsAtMs: number) => void): void {
-    this.#waiting.push(run);
+  enqueue(task: Task, run: (endsAtMs: number) => void): void {
+    // Without the added step, a stream of new tasks would starve the older ones.
+    task.usedMs = Math.max(task.usedMs, this.#usedMs + STEP_MS.besideClients);
+    this.#waiting.push({ task, run });
     if (this.#isScheduled) return;
     this.#isScheduled = true;
     this.#dueAtMs = this.#clock.nowMs();
@@ -160,9 +184,18 @@ class Lane implements SliceSource {
     const endsAtMs = nowMs + this.#lengthMs;
     // Each partition has its own chores, and most of them have little to do.
     this.#tasksLeft = this.#mustGain ? this.#waiting.length : 1;
-    do this.#waiting.shift()?.(endsAtMs);
+    do this.#runNext(endsAtMs);
     while (--this.#tasksLeft > 0 && this.#clock.nowMs() < endsAtMs);
   };
+
+  #runNext(endsAtMs: number): void {
+    const waiting = this.#waiting;
+    const next = waiting.reduce((best, one) => (one.task.usedMs < best.task.usedMs ? one : best));
+    waiting.splice(waiting.indexOf(next), 1);
+    this.#task = next.task;
+    this.#usedMs = next.task.usedMs;
+    next.run(endsAtMs);
+  }
 
   #lengthAt(nowMs: number): number {
     const delayMs = nowMs - this.#dueAtMs;
@@ -180,6 +213,8 @@ class Lane implements SliceSource {
       // What a step owes for the clients' writes makes it longer. A longer rest would add to that.
       const chargedMs = this.#mustGain ? Math.min(spentMs, this.#lengthMs) : spentMs;
       this.charge(chargedMs);
+      const countedMs = this.#mustGain ? 0 : Math.min(spentMs, COUNTED_MS_MAX);
+      this.#task.usedMs = Math.max(this.#task.usedMs, this.#usedMs + countedMs);
       this.#dueAtMs = nowMs;
       this.#beganAtMs = undefined;
     }

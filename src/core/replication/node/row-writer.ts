@@ -53,7 +53,7 @@ export class RowWriter {
       const startedMs = clock.nowMs();
       const step = steps.next();
       const workedMs = clock.nowMs() - startedMs;
-      scheduler.pacer.charge("bulk", workedMs);
+      chore.charge(workedMs);
       scheduler.onBusyTurn?.(workedMs);
       if (step.done) {
         this.#group = undefined;

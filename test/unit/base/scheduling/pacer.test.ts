@@ -181,3 +181,40 @@ test("a piece that continues in a microtask gets its share beside a busy chore",
   await clock.runTurns();
   expect(await stepsOfExpiry).toBeLessThanOrEqual(5);
 });
+
+test.each(["in", "after"])("a task that syncs %s its steps gets half of the time", async (when) => {
+  const scene = new Scene();
+  const { clock, pacer } = scene;
+  scene.clients(() => 0.25);
+  scene.chore("listing", "bulk", 100);
+  let syncs = 0;
+  const sync = () => {
+    clock.spend(20);
+    if (when === "after") rows.charge(20);
+    if ((scene.steps.listing?.length ?? 0) === 100) return;
+    if (++syncs < 100) rows.wake();
+  };
+  const rows = pacer.chore({ hasEnded: false }, "bulk", () => {
+    if (when === "in") sync();
+    else clock.endOfTurn(sync);
+    return false;
+  });
+  rows.wake();
+  await clock.runTurns();
+  expect(syncs).toBe(5);
+});
+
+test("a stream of new tasks does not starve one with long steps", async () => {
+  const scene = new Scene();
+  const { clock, pacer } = scene;
+  scene.chore("rows", "bulk", 40, 20);
+  const startPage = (): void => pacer.chore({ hasEnded: false }, "bulk", readPage).wake();
+  const readPage = () => {
+    clock.spend(1);
+    if (clock.nowMs() < 200) startPage();
+    return false;
+  };
+  startPage();
+  await clock.runTurns();
+  expect(scene.gapsMs("rows")).toEqual([20]);
+});
