@@ -1,12 +1,13 @@
 /** Reads the CPU time and memory of a process on Linux. Throws BenchError if it has exited. */
 import { dlopen } from "bun:ffi";
-import { readFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { BenchError } from "../runner/bench-error.ts";
 
 /** The unit of the times in /proc. */
 const TICKS_PER_SECOND = 100;
-const USER_FIELD = 11;
-const SYSTEM_FIELD = 12;
+/** The fields with the user time. The system time follows each. */
+const OWN_FIELD = 11;
+const CHILDREN_FIELD = 13;
 const KIBIBYTE = 1024;
 
 /** /proc counts in steps of 10 ms, and the CPU clock of a process in nanoseconds. */
@@ -31,10 +32,19 @@ export function cpuSeconds(processId: number): number {
   if (hasClock && clocks.clock_gettime(clock[0] ?? 0, time) === 0) {
     return Number(time[0]) + Number(time[1]) / 1e9;
   }
+  return secondsAt(processId, OWN_FIELD);
+}
+
+/** User and system time of the children that have exited. */
+export function childrenCpuSeconds(processId: number): number {
+  return secondsAt(processId, CHILDREN_FIELD);
+}
+
+function secondsAt(processId: number, field: number): number {
   const text = read(processId, "stat");
   // The second field is the name in parentheses, which may contain spaces and parentheses.
   const fields = text.slice(text.lastIndexOf(")") + 2).split(" ");
-  return (Number(fields[USER_FIELD]) + Number(fields[SYSTEM_FIELD])) / TICKS_PER_SECOND;
+  return (Number(fields[field]) + Number(fields[field + 1])) / TICKS_PER_SECOND;
 }
 
 /** The kernel updates it when the thread sleeps, and otherwise with each tick of 1 to 10 ms. */
@@ -43,8 +53,25 @@ export function mainThreadMs(processId: number): number {
 }
 
 export function residentBytes(processId: number): number {
-  const found = /^VmRSS:\s+(\d+) kB$/m.exec(read(processId, "status"));
-  return Number(found?.[1]) * KIBIBYTE;
+  return readField(processId, "status", "VmRSS") * KIBIBYTE;
+}
+
+/** The highest resident memory since the start, or since `resetPeak`. */
+export function peakResidentBytes(processId: number): number {
+  return readField(processId, "status", "VmHWM") * KIBIBYTE;
+}
+
+export function resetPeak(processId: number): void {
+  writeFileSync(`/proc/${processId}/clear_refs`, "5");
+}
+
+/** Counts direct writes, and pages whenever they become dirty, also of exited children. */
+export function writtenBytes(processId: number): number {
+  return readField(processId, "io", "write_bytes");
+}
+
+function readField(processId: number, file: string, name: string): number {
+  return Number(new RegExp(`^${name}:\\s+(\\d+)`, "m").exec(read(processId, file))?.[1]);
 }
 
 function read(processId: number, file: string): string {

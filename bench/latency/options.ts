@@ -1,5 +1,5 @@
 /** The options of `bench:latency`. */
-import { asIs, common, flag, integer, names, option, optional } from "../runner/options.ts";
+import { asIs, common, flag, integer, names, optional } from "../runner/options.ts";
 import { SCENES, type SceneName } from "./scenes.ts";
 
 export const SETUPS = {
@@ -21,9 +21,7 @@ export const OPTIONS = {
   rate: integer("--rate <count>", "requests per second for one node", RATES, [5_000]),
   groupRate: integer("--group-rate <count>", "the same for three nodes", RATES, [1_000]),
   executable: optional("--executable <file>", "measure this kvnode, not the current build", asIs),
-  redis: option("--redis <file>", "the Redis server; TEST_REDIS_7 sets the default", asIs, {
-    usual: process.env.TEST_REDIS_7 ?? "redis-server",
-  }),
+  redis: common.redis("the Redis server"),
   disk: common.disk(),
   quick: flag("--quick", "use fewer keys and shorter scenes"),
   out: common.out("output directory", "bench/out/latency"),

@@ -6,13 +6,11 @@ import type { Group } from "../cluster/group.ts";
 import { cpuSeconds } from "../cluster/process-use.ts";
 import type { Target } from "../load/load-spec.ts";
 import { keyOf, type OpenLoopSpec, VALUE } from "../load/open-loop.ts";
-import { redis, toCommand } from "../load/protocols/redis.ts";
-import { runClosedLoop } from "../load/routed-loop.ts";
+import { sendCommands } from "../load/send-commands.ts";
 import { BenchError } from "../runner/bench-error.ts";
 import type { Recoverable } from "../runner/recovery.ts";
 import { resolvePoint } from "../workloads.ts";
 
-const FILL = { clients: 4, pipeline: 250, timeoutMs: 60_000 };
 const TASK_MS_MAX = 300_000;
 /** A system is quiet if it uses less than this share of a core for `QUIET_MS`. */
 const QUIET_CORES = 0.1;
@@ -82,20 +80,7 @@ export class Stage implements Disposable {
 
   /** Sends numbered commands to the leader, in pipelines. */
   async send(count: number, command: (number: number) => string[]): Promise<void> {
-    const { pipeline, ...load } = FILL;
-    const encode = (number: number) => toCommand(...(number < count ? command(number) : ["PING"]));
-    const { failures, errorText } = await runClosedLoop({
-      ...this.#leader,
-      ...load,
-      requests: Math.ceil(count / pipeline),
-      codec: redis({ replicas: 0, pipeline }).codec,
-      request: (index) =>
-        Buffer.from(
-          Array.from({ length: pipeline }, (_, at) => encode(index * pipeline + at)).join(""),
-        ),
-    });
-    if (sum(Object.values(failures)) === 0) return;
-    throw new BenchError(`Writing the data failed: ${errorText ?? JSON.stringify(failures)}`);
+    await sendCommands(this.#leader, count, command);
   }
 
   /** Sends one command to the leader. */

@@ -34,6 +34,8 @@ export interface WorkloadSpec {
   readonly keys: number;
   /** The number of the first key that is written; default 0. */
   readonly firstKey?: number;
+  /** Written keys are spread over the key space like random IDs, instead of ascending. */
+  readonly scattered?: boolean;
   /** Default `key`. */
   readonly prefix?: string;
   readonly valueBytes: number;

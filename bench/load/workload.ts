@@ -93,7 +93,7 @@ export class Workload {
 
 function writeOf(spec: WorkloadSpec, number: number): Operation {
   const { prefix, valueBytes, json, ttlSeconds, firstKey = 0 } = spec;
-  const key = keyOf(firstKey + number, prefix);
+  const key = keyOf(spec.scattered ? hash(firstKey + number) : firstKey + number, prefix);
   if (spec.increment) return { kind: "increment", key };
   const value = (json ? documentFor : valueFor)(number, valueBytes);
   return { kind: "put", key, value, json, ttlSeconds };

@@ -8,7 +8,7 @@ import { DELAYED, HELD, TWINS } from "./plan.ts";
 import { ratioPlot } from "./plot.ts";
 
 /** The share of a core from which the driver, not the system, may limit the rate. */
-const DRIVER_BUSY = 0.85;
+export const DRIVER_BUSY = 0.85;
 
 /** Each column divides the rate of one system by that of another. */
 const COLUMNS = [

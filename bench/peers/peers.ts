@@ -26,6 +26,7 @@ import {
   TWINS,
 } from "./plan.ts";
 import { profile } from "./profile.ts";
+import { checkSameArguments, compareSameArguments } from "./same-arguments/same-arguments.ts";
 
 const IN_MEMORY: readonly SystemName[] = ["kvnode-resp", "kvnode-memory", "redis"];
 
@@ -34,10 +35,13 @@ export const peers = defineSuite({
   about:
     "Compares three kvnode nodes with Redis, two replicas and WAIT 1: in memory, on disk, over " +
     "HTTP and with 1 ms between the nodes, in alternating rounds. Takes about half an hour; use " +
-    "--only, --systems or --loads for less, and --systems for etcd.",
+    "--only, --systems or --loads for less, and --systems for etcd. --only same-arguments " +
+    "compares one kvnode redis-server with one Redis instead, in about eight minutes.",
   options: OPTIONS,
-  check({ memoryKeys, ...builds }) {
-    checkAgainst(builds);
+  check(options) {
+    const { memoryKeys, only } = options;
+    checkAgainst(options);
+    if (only.includes("same-arguments")) checkSameArguments(options);
     if (memoryKeys === 0 || memoryKeys >= MEMORY_KEYS_MIN) return;
     const rule = `must be 0 or a whole number of at least ${MEMORY_KEYS_MIN}`;
     throw new BenchError(`--memory-keys "${memoryKeys}": ${rule}.`, EXIT_USAGE);
@@ -49,6 +53,8 @@ export const peers = defineSuite({
   },
   async measure(session, given) {
     if (given.profile) return await profile(session, given);
+    if (given.only.includes("same-arguments")) await compareSameArguments(session, given);
+    if (given.only.every((part) => part === "same-arguments")) return;
     const options = { ...given, systems: given.systems.filter((name) => isUsable(session, name)) };
     if (runsPart(options, "in-memory")) await measureWarm(session, options, false);
     if (runsPart(options, "delayed")) await measureDelayed(session, options);

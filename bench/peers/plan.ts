@@ -9,7 +9,6 @@ import {
   integers,
   names,
   numberList,
-  option,
   optional,
   parseOption,
   wholeNumber,
@@ -24,6 +23,7 @@ import {
   type WorkloadName,
   writesOfSize,
 } from "../workloads.ts";
+import { SAME_ARGUMENTS_OPTIONS } from "./same-arguments/plan.ts";
 
 /** The default workloads and their titles. */
 export const ROWS: Partial<Record<WorkloadName, string>> = {
@@ -98,8 +98,8 @@ const parseSeconds = parseOption((text) => {
 export const OPTIONS = {
   only: names(
     "--only <list>",
-    "parts to run (redis means in-memory, and warm means all but cold)",
-    [...WARM_PARTS, "cold", "redis", "warm"] as const,
+    "parts to run (redis means in-memory, and warm means all but cold and same-arguments)",
+    [...WARM_PARTS, "cold", "same-arguments", "redis", "warm"] as const,
     ["warm"],
   ),
   packages: flag("--packages", "print the commands that install missing packages, and exit"),
@@ -116,8 +116,16 @@ export const OPTIONS = {
   connections: integers("--connections <list>", "connections", [1, 2_000], [`${CONNECTIONS}`]),
   quorums: optional("--quorums <list>", "also write with these quorums", numberList(1, 30)),
   values: optional("--values <list>", "also write values of these sizes", numberList(1, 1e6)),
-  rounds: common.rounds("rounds per workload", 20, 5),
-  seconds: option("--seconds <count>", "duration of each load", parseSeconds, { usual: 0.2 }),
+  rounds: optional(
+    "--rounds <count>",
+    "rounds per workload (default: 20, and 4 in same-arguments)",
+    wholeNumber(1, 100),
+  ),
+  seconds: optional(
+    "--seconds <count>",
+    "duration of each load (default: 0.2, and 0.5 in same-arguments)",
+    parseSeconds,
+  ),
   warmUp: optional(
     "--warm-up <operations>",
     `warm-up per workload (default: ${WARM_OPERATIONS} in total, and at least ${WARM_UP_MIN} each)`,
@@ -131,6 +139,8 @@ export const OPTIONS = {
     [45, 0],
   ),
   memoryKeys: integer("--memory-keys <count>", "for memory per key; 0 skips", [0, 1e7], [2e6, 2e5]),
+  ...SAME_ARGUMENTS_OPTIONS,
+  redis: common.redis("the Redis server of same-arguments"),
   quick: flag("--quick", "use fewer rounds and keys"),
   disk: common.disk(),
   out: common.out("output directory", "bench/out/peers"),
@@ -143,7 +153,8 @@ export function runsPart({ only }: PeersOptions, part: (typeof WARM_PARTS)[numbe
   return only.some((each) => each === part || aliases.includes(each));
 }
 
-export function roundsOf({ rounds, seconds, warmUp, loads }: PeersOptions) {
+export function roundsOf(options: PeersOptions) {
+  const { rounds = options.quick ? 5 : 20, seconds = 0.2, warmUp, loads } = options;
   const warmUpOperations = warmUp ?? Math.max(WARM_UP_MIN, WARM_OPERATIONS / loads.length);
   return { rounds, seconds, warmUpOperations };
 }

@@ -3,7 +3,7 @@ import type { EChartsOption } from "echarts";
 import type { Plot } from "../plot/render.ts";
 import { frame, INK } from "../plot/style.ts";
 
-const [WIDTH, LEFT, TOP, GAP, ROW_PIXELS] = [1040, 250, 100, 28, 30];
+const [WIDTH, TOP, GAP, ROW_PIXELS] = [1040, 100, 28, 30];
 const REDIS_LINE = { symbol: "none", label: { show: false }, lineStyle: { color: INK } };
 const BAR_COLOR = "#9ccdec";
 
@@ -15,7 +15,8 @@ export function ratioPlot(
   const base = frame({ title: "Throughput relative to Redis", subtitle, xName: "", yName: "" });
   const values = panels.map(({ cells }) => cells.map((cell) => cell?.value ?? "-"));
   const max = Math.ceil(2 * Math.max(1.1, ...values.flat().map((each) => Number(each) || 0))) / 2;
-  const [width, height] = [(WIDTH - LEFT) / panels.length - GAP, points.length * ROW_PIXELS];
+  const left = 40 + 7.5 * Math.max(...points.map((point) => point.length));
+  const [width, height] = [(WIDTH - left) / panels.length - GAP, points.length * ROW_PIXELS];
   const bars = values.map((data, at) => ({
     type: "bar" as const,
     xAxisIndex: at,
@@ -34,7 +35,7 @@ export function ratioPlot(
   const xAxis = { ...base.xAxis, min: 0, max, interval: 0.5 };
   const option: EChartsOption = {
     ...base,
-    grid: panels.map((_, at) => ({ left: LEFT + at * (width + GAP), top: TOP, width, height })),
+    grid: panels.map((_, at) => ({ left: left + at * (width + GAP), top: TOP, width, height })),
     xAxis: panels.map(({ name }, gridIndex) => ({ ...xAxis, gridIndex, name })),
     yAxis: panels.map((_, gridIndex) => ({
       ...base.xAxis,

@@ -119,6 +119,11 @@ export const common = {
       usual: tmpdir(),
     });
   },
+  redis(text: string): Choice<string> {
+    return option("--redis <file>", `${text}; TEST_REDIS_7 sets the default`, asIs, {
+      usual: process.env.TEST_REDIS_7 ?? "redis-server",
+    });
+  },
   out(text: string, usual: string): Choice<string> {
     return option("--out <directory>", text, asIs, { usual });
   },

@@ -41,7 +41,9 @@ export function defineSuite<Of extends WithOut>(suite: Suite<Of>) {
       await suite.measure(session, options);
     },
     report(results, options) {
-      if (results.samples.length + results.figures.length + results.errors.length === 0) return;
+      const { samples, figures, errors, csv } = results;
+      const hasOwnRows = Object.values(csv).some((rows) => rows !== undefined && rows.length > 1);
+      if (samples.length + figures.length + errors.length === 0 && !hasOwnRows) return;
       const rank = ({ part, point, system }: Series) =>
         results.order.indexOf(`${part}\n${point}\n${system}`);
       const series = toSeries(results.samples).sort((one, other) => rank(one) - rank(other));

@@ -191,7 +191,7 @@ export class Session implements AsyncDisposable {
     await using _ = await each.setUp?.();
     await this.#prepare(each);
     const before = await deployment.usage();
-    const load = await (each.task ? this.#loadDuring(each, each.task) : this.#drive(each, options));
+    const load = await (each.task ? this.loadDuring(each, each.task) : this.#drive(each, options));
     await Bun.sleep(FOLLOWER_LAG_MS);
     const after = await deployment.usage();
     const micros = (seconds: number) => (1e6 * seconds) / load.served;
@@ -304,7 +304,8 @@ export class Session implements AsyncDisposable {
     throw new BenchError(`${system} did not serve any request: ${reasonOf(load)}`);
   }
 
-  async #loadDuring(each: Case, task: () => Promise<unknown>): Promise<LoadResult> {
+  /** Runs a load for as long as the task takes, without recording it. */
+  async loadDuring(each: Case, task: () => Promise<unknown>): Promise<LoadResult> {
     const done = new AbortController();
     const started = Promise.withResolvers<void>();
     const onProgress = (completed: number) => completed > 0 && started.resolve();

@@ -35,6 +35,8 @@ test.each([
   ["latency", "--scenes sleep", '--scenes "sleep": must be a list of undisturbed, '],
   ["partitioned", "--only sleep", '--only "sleep": must be a list of'],
   ["peers", "--systems mysql", '--systems "mysql": must be'],
+  ["peers", "--only same-arguments --scenarios hashes --disks slow", "None of these --scenarios"],
+  ["peers", "--only same-arguments --redis /missing", "must name Redis 7.2 or later"],
   ["peers", "--memory-keys 5000", "must be 0 or a whole number"],
   ["soak", "--read-percent 100", '--read-percent "100": must be'],
   ["soak", "--only writes,weeks", "weeks is withdrawn; run `npm run bench:disk`"],
@@ -62,7 +64,7 @@ test.each([
   ["growth", "rounds"],
   ["latency", "keys"],
   ["partitioned", "rounds"],
-  ["peers", "rounds"],
+  ["peers", "scale"],
   ["soak", "writes"],
 ] as const)("--quick shortens %s, unless --%s is given", (name, option) => {
   const read = (...args: string[]) => Reflect.get(BENCHMARKS[name].read(args) ?? {}, option);
