@@ -57,9 +57,10 @@ export function atMost(clock: Clock, timeoutMs: number, work: Promise<unknown>):
 /** Settles like the work, unless the signal aborts first. The work is not canceled. */
 export function unlessAborted<T>(signal: AbortSignal, work: Promise<T>): Promise<T> {
   return new Promise((resolve, reject) => {
-    work.then(resolve, reject);
+    const abort = () => reject(signal.reason);
+    work.then(resolve, reject).finally(() => signal.removeEventListener("abort", abort));
     signal.throwIfAborted();
-    signal.addEventListener("abort", () => reject(signal.reason));
+    signal.addEventListener("abort", abort);
   });
 }
 

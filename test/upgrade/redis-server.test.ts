@@ -87,3 +87,25 @@ test.if(isAvailable)("files that were removed under 0.8 do not empty the node", 
   expect(await visit(directory, ["GET a"])).toEqual(["1"]);
   expect(await visit(directory, ["GET a"], REDIS)).toEqual(["1"]);
 });
+
+test.if(isAvailable)(
+  "a directory of 0.8 syncs each write until the operator opts out",
+  async () => {
+    const directory = newDirectory();
+    const flags = ["--appendfsync", "everysec"];
+    await visit(directory, ["SET a 1"], { flags, command: commandOf(VERSION) });
+    await using upgraded = await start(directory, flags);
+    expect(await upgraded.info("kvnode_appendfsync")).toBe("always");
+    expect(upgraded.stdout()).toContain("set KVNODE_APPENDFSYNC=everysec");
+    await upgraded.ask("CONFIG SET appendfsync everysec");
+    expect(await upgraded.info("kvnode_appendfsync")).toBe("everysec");
+    await upgraded.ask("SET b 1");
+    // The next start replaces the data directory.
+    await upgraded.shutDown("NOSAVE");
+    await using reloaded = await start(directory, flags);
+    expect(await reloaded.info("kvnode_appendfsync")).toBe("always");
+    await reloaded.stop();
+    await using opted = await start(directory, flags, { env: { KVNODE_APPENDFSYNC: "everysec" } });
+    expect(await opted.info("kvnode_appendfsync")).toBe("everysec");
+  },
+);

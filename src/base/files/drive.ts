@@ -9,7 +9,15 @@
  */
 
 import { dlopen } from "bun:ffi";
-import { closeSync, constants, fdatasyncSync, fstatSync, fsyncSync, writeSync } from "node:fs";
+import {
+  closeSync,
+  constants,
+  fdatasync,
+  fdatasyncSync,
+  fstatSync,
+  fsyncSync,
+  writeSync,
+} from "node:fs";
 import { type FileHandle, open, stat } from "node:fs/promises";
 import { openFile } from "../net/open-files.ts";
 import { madeProgress, STEP_BYTES } from "../progress.ts";
@@ -118,5 +126,9 @@ export const own = {
       written += writeSync(handle, bytes, written, length, position + written);
       madeProgress(Math.floor(length / STEP_BYTES));
     }
+  },
+  /** Syncs on another thread, without flushing the drive on macOS. The file must stay open. */
+  syncData(handle: number, done: (error: Error | null) => void): void {
+    fdatasync(handle, done);
   },
 };

@@ -66,6 +66,8 @@ const OF_NODES_AND_WORKERS = [
   "redis.writes_kept",
   "redis.rdb_sent",
   "redis.rdb_unsent",
+  "storage.sync_mode",
+  "storage.sync_delayed",
   "storage.slow",
   "storage.fast",
   "node.warming",

@@ -36,6 +36,7 @@ const SENTENCES: Partial<Record<LogEvent, string>> = {
   "address.misleading": "A node advertises the wrong address.",
   "storage.failed": "The disk is full or failing.",
   "storage.recovered": "The disk works again.",
+  "storage.sync_delayed": "The disk is slow.",
   "storage.slow": "Commits take {commitMs} on average.",
   "storage.fast": "The disk is fast again.",
   "storage.compacted": "The database was rewritten without its unused space.",

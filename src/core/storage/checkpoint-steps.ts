@@ -8,6 +8,7 @@
 import type { Entry } from "../entries/formats/entry.ts";
 import { entrySizeOf } from "../entries/formats/packed-entry.ts";
 import type { LoggedChange } from "./log-record.ts";
+import type { RowStatements } from "./tables.ts";
 
 /** Entries by key. Undefined means that the key was removed. */
 type Rows = Map<string, Entry | undefined>;
@@ -35,6 +36,20 @@ export class CheckpointBacklog {
       for (const entry of entries) rows.set(entry.key, entry);
     }
     if (record !== undefined) this.records.set(group, record);
+  }
+
+  has(side: number, key: string): boolean {
+    return this.rows.get(side)?.has(key) === true;
+  }
+
+  /** Writes the rows of some of its keys. */
+  write(writer: RowStatements, side: number, keys: readonly string[]): void {
+    const rows = this.rows.get(side);
+    for (const key of keys) {
+      const entry = rows?.get(key);
+      if (entry === undefined) writer.remove(side, key);
+      else writer.put(side, key, entry);
+    }
   }
 }
 

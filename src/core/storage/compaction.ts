@@ -5,6 +5,7 @@
 import { statfsSync, statSync } from "node:fs";
 import { dirname } from "node:path";
 import { type Compacting, StorageError } from "../contracts/interfaces/storage.ts";
+import type { Deferral } from "./deferral.ts";
 import type { LoggedCommits } from "./logged-commits.ts";
 import { Rewrite } from "./rewrite.ts";
 import type { Sides } from "./sides.ts";
@@ -40,6 +41,7 @@ const SWEPT_AT_ONCE = 24;
 export interface CompactionParts {
   readonly path: string;
   readonly logged: LoggedCommits;
+  readonly deferral: Deferral;
   readonly limits?: CompactionLimits | undefined;
   /** The current connection. It must be fetched again after each step. */
   connected(): { readonly tables: Tables; readonly sides: Sides };
@@ -78,7 +80,7 @@ export class Compaction {
       yield;
     }
     if (isQuiet && !logged.failed && (mustShrink || walBytes(path) > keptBytes)) {
-      connected().tables.transactions.emptyWal();
+      connected().tables.transactions.emptyWalSoon();
     }
     return result;
   }
@@ -120,9 +122,9 @@ export class Compaction {
 
   /** Returns false if a failed commit or a migration has canceled the rewrite. */
   *#rewrite(): Generator<undefined, boolean> {
-    const { path, connected, replaceFile } = this.#parts;
+    const { path, connected, replaceFile, deferral } = this.#parts;
     const { tables, sides } = connected();
-    const rewrite = new Rewrite(tables, path);
+    const rewrite = new Rewrite(tables, path, deferral);
     try {
       while (rewrite.isActive() && rewrite.step(sides.kept)) {
         if (spareDiskBytes(path) < 0) throw nearlyFull(path);
@@ -130,9 +132,10 @@ export class Compaction {
       }
       if (!rewrite.isActive()) return false;
       // This shortens the last step.
-      tables.transactions.emptyWal();
+      tables.transactions.emptyWalSoon();
       yield;
       if (!rewrite.isActive()) return false;
+      tables.transactions.settle();
       rewrite.finish();
       replaceFile();
       return true;

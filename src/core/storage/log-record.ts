@@ -2,9 +2,12 @@
  * Encodes one commit as a log record: the entries it puts, the keys it removes and the group
  * records it stores. All changes are absolute (this side, key and value), so replay is idempotent.
  *
- *   crc32 of the rest · record length · salt · span · number · changes, padded to a block
+ *   crc32 of the rest · record length · salt · span · number · changes · unsynced · padding
  *
  * The salt identifies the log, and the span its part of the log. Record numbers are consecutive.
+ * `unsynced` counts the records right before this one that were not known to be durable when it was
+ * written. A count of zero is left out.
+ *
  * An entry is its key, its body, its epoch and its sequence. Before node file 4, a sealed value
  * took the place of the body. Such records are still read; see HAS_BODIES.
  */
@@ -41,6 +44,9 @@ export interface LogStart extends SpanId {
   readonly number: number;
 }
 
+/** The unit of the page cache. */
+export const PAGE_BYTES = 4_096;
+
 const HEADER_BYTES = 24;
 /** The length that encodes an absent string. */
 const NONE = 0xffffffff;
@@ -56,12 +62,13 @@ export class RecordWriter {
   #length = HEADER_BYTES;
 
   /** Returns a record for `finishRecord`, which is valid until the next call. */
-  write(changes: readonly LoggedChange[], salt: number, number: number): Buffer {
+  write(changes: readonly LoggedChange[], salt: number, number: number, unsynced = 0): Buffer {
     if (this.#buffer.length > KEPT_BYTES_MAX) this.#buffer = allocateAligned(FIRST_BYTES);
     this.#length = HEADER_BYTES;
     this.#uint32(changes.length + HAS_BODIES);
     for (const change of changes) this.#change(change);
-    this.#reserve(BLOCK_BYTES);
+    if (unsynced > 0) this.#uint32(unsynced);
+    this.#reserve(BLOCK_BYTES + PAGE_BYTES);
     const length = Math.ceil(this.#length / BLOCK_BYTES) * BLOCK_BYTES;
     const buffer = this.#buffer;
     buffer.fill(0, this.#length, length);
@@ -69,6 +76,11 @@ export class RecordWriter {
     buffer.writeUInt32LE(salt, 8);
     buffer.writeDoubleLE(number, 16);
     return buffer.subarray(0, length);
+  }
+
+  /** Returns the last record, followed by zeros that fill less than a page. */
+  withZeros({ length }: Buffer, zeros: number): Buffer {
+    return this.#buffer.fill(0, length, length + zeros).subarray(0, length + zeros);
   }
 
   #change({ group, side, forgotten, entries, record }: LoggedChange): void {
@@ -177,19 +189,26 @@ export function resemblesRecord(bytes: Buffer, at: number, expected: LogStart): 
   return isInSpan || bytes.readDoubleLE(at + 16) === expected.number;
 }
 
-/** Decodes the changes of a record that `findLogRecord` has verified. */
-export function readChanges(bytes: Buffer, at: number): LoggedChange[] {
+export interface LogRecord {
+  readonly changes: LoggedChange[];
+  readonly unsynced: number;
+}
+
+/** Decodes a record that `findLogRecord` has verified. */
+export function readRecord(bytes: Buffer, at: number): LogRecord {
   const from = new ByteReader(bytes);
   from.skip(at + HEADER_BYTES);
   const count = from.uint32();
   const read = count >= HAS_BODIES ? readEntry : readSealedEntry;
-  return Array.from({ length: count % HAS_BODIES }, () => ({
+  const changes = Array.from({ length: count % HAS_BODIES }, () => ({
     group: from.number(),
     side: from.number(),
     forgotten: Array.from({ length: from.uint32() }, () => readText(from) ?? ""),
     entries: Array.from({ length: from.uint32() }, () => read(from)),
     record: readText(from),
   }));
+  const hasCount = from.skip(0) + 4 <= at + recordLengthAt(bytes, at);
+  return { changes, unsynced: hasCount ? from.uint32() : 0 };
 }
 
 function readEntry(from: ByteReader): Entry {

@@ -6,22 +6,17 @@
  * Background steps keep the checkpoint ahead of its schedule. A commit does what they have not.
  *
  * At most two spans exist: the current one, and the previous one, which is being checkpointed.
- * Progress is recorded only when the checkpoint is complete; after a crash the span is replayed
- * from the log, which is idempotent. Rows that the current span also has are skipped.
- *
  * A span outgrows its limit if one record does, or if the previous span is not yet checkpointed. So
  * an append never has to do more of a checkpoint than its own size warrants.
  */
-import type { Entry } from "../entries/formats/entry.ts";
-import {
-  CheckpointBacklog,
-  type CheckpointStep,
-  checkpointSteps,
-  checkpointWeight,
-} from "./checkpoint-steps.ts";
-import { CommitLog, readLog, removeLog } from "./commit-log.ts";
+import { attempt } from "#base/attempt.ts";
+import { CheckpointBacklog, checkpointSteps } from "./checkpoint-steps.ts";
+import { CommitLog, removeLog } from "./commit-log.ts";
+import type { Deferral } from "./deferral.ts";
 import { LaterRows } from "./later-rows.ts";
 import type { LoggedChange } from "./log-record.ts";
+import { readLog } from "./read-log.ts";
+import { SpanCheckpoint } from "./span-checkpoint.ts";
 import type { Tables } from "./tables.ts";
 
 /** A span is half the size of the database, within these limits; see `#measure`. */
@@ -31,45 +26,29 @@ const SPAN_BYTES_MAX = 32 * 1024 * 1024;
 const URGENT_SPAN_BYTES = 256 * 1024 * 1024;
 /** Two spans are in memory, where small entries take several times their size. */
 const SPAN_MEMORY_SHARE = 1 / 64;
-/** A checkpoint should finish by the time the current span is this full. */
-const DONE_AT = 0.875;
 /** Background steps stay this share of a checkpoint ahead. With more, fewer rows are skipped. */
 const LEAD = 1 / 8;
 /** With less of a lead, they are not keeping up, and short WAL checkpoints would cost too much. */
 const LEAD_MIN = 1 / 32;
 /** The size of a background step, relative to one in a commit. */
 const BACKGROUND_SCALE = 1 / 4;
-/** After a large record, commits do up to this multiple of their share of the checkpoint. */
-const CATCH_UP = 2;
 
 /** The maximum size of a span in a process with this memory limit. */
 export function spanBytesFor(maxMemoryBytes = Number.POSITIVE_INFINITY): number {
   return Math.min(URGENT_SPAN_BYTES, Math.floor(SPAN_MEMORY_SHARE * maxMemoryBytes));
 }
 
-/** The checkpoint of the previous span. */
-interface Checkpoint {
-  readonly backlog: CheckpointBacklog;
-  readonly steps: Iterator<CheckpointStep>;
-  readonly weight: number;
-  /** How much `checkpointWeight` becomes due with each byte written to the current span. */
-  readonly weightPerByte: number;
-  /** Whether the span outgrew its limit. */
-  readonly isOversized: boolean;
-  weightDue: number;
-  weightDone: number;
-}
-
 export class LoggedCommits {
   readonly #databasePath: string;
   /** The upper limit of `#spanBytesMax`, and of a span of urgent commits. 0 disables the log. */
   readonly #spanBytesLimit: number;
+  readonly #deferral: Deferral;
   #tables: Tables;
   /** Created at the first commit. */
   #log: CommitLog | undefined;
   #spanBytesMax = 0;
   #backlog = new CheckpointBacklog();
-  #checkpointing: Checkpoint | undefined;
+  #checkpointing: SpanCheckpoint | undefined;
   /**
    * Set if an append or a table transaction failed, but may have reached the disk anyway. The next
    * commit then goes to the tables, together with everything in the log, and the log restarts.
@@ -79,10 +58,9 @@ export class LoggedCommits {
   #appendedBytes = 0;
   /** Whether a commit has put off its checkpoint work since the last `catchingUp`. */
   #postponed = false;
-  /** The size of the step of the checkpoint that is being taken. */
-  #scale = 1;
 
-  constructor(tables: Tables, databasePath: string, spanBytesLimit: number) {
+  constructor(tables: Tables, databasePath: string, spanBytesLimit: number, deferral: Deferral) {
+    this.#deferral = deferral;
     this.#tables = tables;
     this.#databasePath = databasePath;
     this.#spanBytesLimit = spanBytesLimit;
@@ -110,8 +88,9 @@ export class LoggedCommits {
         yield;
       }
       if (laterRows !== undefined) yield* laterRows.checking(tables, this.#databasePath);
-      for (const step of checkpointSteps(found)) {
-        this.#checkpointStep(found, step, false);
+      for (const { side, keys } of checkpointSteps(found)) {
+        const some = () => found.write(tables.writer, side, keys);
+        if (keys.length > 0) tables.transaction(some, { synced: false });
         yield;
       }
       const lastCommit = new CheckpointBacklog();
@@ -128,21 +107,24 @@ export class LoggedCommits {
 
   /** Returns false if the commit must go to the tables, because the log is unusable. */
   append(changes: readonly LoggedChange[], isUrgent: boolean): boolean {
-    if (this.#spanBytesLimit === 0 || this.#failed) return false;
+    if (this.#spanBytesLimit === 0 || this.failed) return false;
     this.#log ??= this.#begin();
     const log = this.#log;
+    const isDeferred = this.#deferral.isOn();
+    if (!isDeferred) log.syncNow();
     const record = log.encode(changes);
     if (isUrgent && log.spanBytes + record.length <= this.#spanBytesLimit) {
       this.#postponed = true;
     } else {
       // Checkpoint before appending, so that a failure is attributed to this commit.
-      this.#checkpointShare(log, record.length);
+      this.#checkpointShare(record.length);
       const isFull = log.spanBytes > 0 && log.spanBytes + record.length > this.#spanBytesMax;
       if (isFull && this.#checkpointing === undefined) this.#turn(log);
     }
-    log.reserve(record.length);
+    if (!isDeferred) log.reserve(record.length);
     this.#failed = true;
-    log.append(record);
+    if (isDeferred) log.appendUnsynced(record);
+    else log.append(record);
     this.#failed = false;
     this.#appendedBytes += record.length;
     for (const change of changes) this.#backlog.add(change);
@@ -163,7 +145,27 @@ export class LoggedCommits {
 
   /** Whether only `transaction` may write to the tables, because the disk has failed. */
   get failed(): boolean {
-    return this.#failed;
+    return this.#failed || this.#log?.hasFailedSync === true || this.#tables.transactions.failed;
+  }
+
+  /** Undefined until the first commit. */
+  get log(): Pick<CommitLog, "end" | "synced" | "syncNow" | "requestSync"> | undefined {
+    return this.#log;
+  }
+
+  /** Whether the next step of a checkpoint would block on a sync that another thread has begun. */
+  get awaitsSync(): boolean {
+    if (this.failed) return false;
+    return this.#tables.transactions.awaitsSync || this.#checkpointing?.awaitsLog === true;
+  }
+
+  get isBehind(): boolean {
+    return this.#checkpointing?.isLagging === true && this.awaitsSync;
+  }
+
+  /** Whether a checkpoint is responsible for this row. */
+  has(side: number, key: string): boolean {
+    return this.#backlog.has(side, key) || this.#checkpointing?.backlog.has(side, key) === true;
   }
 
   /** The total size of all records so far. */
@@ -182,10 +184,10 @@ export class LoggedCommits {
   *emptying(): Generator<undefined> {
     const log = this.#log;
     if (log === undefined) return;
-    const isBetweenCheckpoints = () => !this.#failed && this.#checkpointing === undefined;
-    yield* this.#finishing(log);
+    const isBetweenCheckpoints = () => !this.failed && this.#checkpointing === undefined;
+    yield* this.#finishing();
     if (isBetweenCheckpoints() && !this.#backlog.empty) this.#turn(log);
-    yield* this.#finishing(log);
+    yield* this.#finishing();
     if (isBetweenCheckpoints()) log.trim();
   }
 
@@ -199,23 +201,25 @@ export class LoggedCommits {
     this.#postponed = false;
     if (log === undefined || postponed) return;
     const isOversized = () => log.spanBytes > this.#spanBytesMax;
-    if (isOversized() || this.#checkpointing?.isOversized) yield* this.#finishing(log);
-    if (!isOversized() || this.#failed || this.#checkpointing !== undefined) return;
+    if (isOversized() || this.#checkpointing?.isOversized) yield* this.#finishing();
+    if (!isOversized() || this.failed || this.#checkpointing !== undefined) return;
     this.#turn(log);
-    yield* this.#finishing(log);
+    yield* this.#finishing();
   }
 
   /** Whether `checkpointAhead` has work to do. */
   get isCheckpointDue(): boolean {
     const checkpointing = this.#checkpointing;
-    return checkpointing !== undefined && !this.#failed && leadOf(checkpointing) < LEAD;
+    if (checkpointing === undefined || this.failed || this.awaitsSync) return false;
+    return checkpointing.lead < LEAD;
   }
 
   /** Takes a short step of the checkpoint, if one is due, so that no commit has to. */
   checkpointAhead(): void {
-    const [log, checkpointing] = [this.#log, this.#checkpointing];
-    if (log === undefined || checkpointing === undefined || !this.isCheckpointDue) return;
-    this.#advance(log, checkpointing, BACKGROUND_SCALE, leadOf(checkpointing) >= LEAD_MIN);
+    const checkpointing = this.#checkpointing;
+    if (checkpointing === undefined || !this.isCheckpointDue) return;
+    this.#advance(checkpointing, BACKGROUND_SCALE, checkpointing.lead >= LEAD_MIN);
+    this.#tables.transactions.checkpointIfFull();
   }
 
   /** Whether the tables have everything. */
@@ -244,6 +248,7 @@ export class LoggedCommits {
 
   /** Runs `work` in a synced transaction of its own. The log must still apply afterward. */
   besideLog(work: () => void, { writesRows = false } = {}): void {
+    if (writesRows) this.#log?.syncNow();
     const needsLog = writesRows ? this.#log?.end : undefined;
     const failed = this.#failed;
     this.#failed = true;
@@ -263,6 +268,9 @@ export class LoggedCommits {
     try {
       this.#tables.transaction(all, { synced: true });
       removeLog(this.#databasePath);
+    } catch (error) {
+      attempt(() => log.syncNow());
+      throw error;
     } finally {
       log.close();
     }
@@ -270,7 +278,7 @@ export class LoggedCommits {
 
   #begin(): CommitLog {
     const tables = this.#tables;
-    const log = new CommitLog(this.#databasePath, tables.transactions.runId);
+    const log = new CommitLog(this.#databasePath, tables.transactions.runId, this.#deferral);
     try {
       const note = () => {
         tables.log = log.start;
@@ -291,17 +299,14 @@ export class LoggedCommits {
     log.turn();
     this.#backlog = new CheckpointBacklog();
     this.#measure();
-    const doneAtBytes = DONE_AT * Math.max(spanBytes, this.#spanBytesMax);
-    const weight = checkpointWeight(backlog);
-    this.#checkpointing = {
-      backlog,
-      steps: checkpointSteps(backlog, () => this.#scale),
-      weight,
-      weightPerByte: weight / doneAtBytes,
-      isOversized: spanBytes > this.#spanBytesMax,
-      weightDue: 0,
-      weightDone: 0,
-    };
+    this.#checkpointing = new SpanCheckpoint(backlog, {
+      log,
+      later: this.#backlog,
+      deferral: this.#deferral,
+      spanBytes,
+      spanBytesMax: this.#spanBytesMax,
+      tables: () => this.#tables,
+    });
   }
 
   /**
@@ -313,66 +318,33 @@ export class LoggedCommits {
     this.#spanBytesMax = Math.min(bytes, SPAN_BYTES_MAX, this.#spanBytesLimit);
   }
 
-  /** Advances the checkpoint for the span's earlier records, in proportion to the next one. */
-  #checkpointShare(log: CommitLog, recordBytes: number): void {
+  /** Does the part of the checkpoint that is due with the next record. */
+  #checkpointShare(recordBytes: number): void {
     const checkpointing = this.#checkpointing;
     if (checkpointing === undefined) return;
-    const { weightPerByte, weightDue } = checkpointing;
-    const share = CATCH_UP * recordBytes * weightPerByte;
-    const due = Math.min(log.spanBytes * weightPerByte, weightDue + share);
-    checkpointing.weightDue = due;
+    const due = checkpointing.schedule(recordBytes);
     while (this.#checkpointing !== undefined && checkpointing.weightDone <= due) {
-      this.#advance(log, checkpointing, 1, false);
+      if (this.awaitsSync && this.#deferral.isOn()) break;
+      this.#advance(checkpointing, 1, false);
     }
+    this.#tables.transactions.checkpointIfFull();
   }
 
   /** Completes the checkpoint in progress, if any, unless a commit does so first or fails. */
-  *#finishing(log: CommitLog): Generator<undefined> {
+  *#finishing(): Generator<undefined> {
     const checkpointing = this.#checkpointing;
-    while (checkpointing !== undefined && checkpointing === this.#checkpointing && !this.#failed) {
-      this.#advance(log, checkpointing, BACKGROUND_SCALE, true);
+    if (this.awaitsSync) yield;
+    while (checkpointing !== undefined && checkpointing === this.#checkpointing && !this.failed) {
+      this.#advance(checkpointing, BACKGROUND_SCALE, true);
       yield;
     }
   }
 
-  #advance(log: CommitLog, checkpointing: Checkpoint, scale: number, isBackground: boolean): void {
-    this.#scale = scale;
+  #advance(checkpointing: SpanCheckpoint, scale: number, isBackground: boolean): void {
     // If this throws, a step is lost, and only `transaction` can make up for it.
     this.#failed = true;
-    const step = checkpointing.steps.next();
-    if (step.done === true) {
-      this.#finish(log, checkpointing.backlog);
-    } else {
-      checkpointing.weightDone += step.value.weight;
-      this.#checkpointStep(checkpointing.backlog, step.value, isBackground);
-    }
+    if (checkpointing.advance(scale, isBackground)) this.#checkpointing = undefined;
     this.#failed = false;
-  }
-
-  #checkpointStep(
-    { rows }: CheckpointBacklog,
-    { side, keys }: CheckpointStep,
-    isBackground: boolean,
-  ): void {
-    const bySide = rows.get(side);
-    const later = this.#backlog.rows.get(side);
-    const due = later === undefined ? keys : keys.filter((key) => !later.has(key));
-    if (due.length === 0) return;
-    const some = () => {
-      for (const key of due) this.#checkpointRow(side, key, bySide?.get(key));
-    };
-    this.#tables.transaction(some, { synced: false, isBackground, needsLog: this.#log?.start });
-  }
-
-  /** Completes the checkpoint, so that recovery starts at the current span. */
-  #finish(log: CommitLog, { records }: CheckpointBacklog): void {
-    const rest = () => {
-      for (const [group, text] of records) this.#tables.putRecord(group, text);
-      this.#tables.log = log.start;
-    };
-    // The rows that the checkpoint has skipped are only in the current span.
-    this.#tables.transaction(rest, { synced: true, needsLog: log.end });
-    this.#checkpointing = undefined;
   }
 
   #checkpointAll(): void {
@@ -382,26 +354,11 @@ export class LoggedCommits {
   }
 
   /** Writes a whole backlog to the tables, except for the rows that `later` also has. */
-  #checkpoint({ rows, records }: CheckpointBacklog, later?: CheckpointBacklog): void {
-    for (const [side, bySide] of rows) {
-      const laterBySide = later?.rows.get(side);
-      for (const key of [...bySide.keys()].sort()) {
-        if (!laterBySide?.has(key)) this.#checkpointRow(side, key, bySide.get(key));
-      }
+  #checkpoint(backlog: CheckpointBacklog, later?: CheckpointBacklog): void {
+    for (const [side, bySide] of backlog.rows) {
+      const keys = [...bySide.keys()].filter((key) => !later?.has(side, key));
+      backlog.write(this.#tables.writer, side, keys.sort());
     }
-    for (const [group, text] of records) this.#tables.putRecord(group, text);
+    for (const [group, text] of backlog.records) this.#tables.putRecord(group, text);
   }
-
-  #checkpointRow(side: number, key: string, entry: Entry | undefined): void {
-    if (entry === undefined) {
-      this.#tables.writer.remove(side, key);
-    } else {
-      this.#tables.writer.put(side, key, entry);
-    }
-  }
-}
-
-/** How far a checkpoint is ahead of its schedule, as a share of all its work. */
-function leadOf({ weight, weightDone, weightDue }: Checkpoint): number {
-  return (weightDone - weightDue) / Math.max(1, weight);
 }

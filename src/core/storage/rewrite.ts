@@ -12,7 +12,9 @@ import { syncPath } from "#base/files/drive.ts";
 import type { Entry } from "../entries/formats/entry.ts";
 import { entrySizeOf } from "../entries/formats/packed-entry.ts";
 import { compareKeys } from "../entries/keys/key-order.ts";
+import { CachedFile } from "./cached-file.ts";
 import { removeUnfinished, unfinishedPathOf } from "./data-directory.ts";
+import type { Deferral } from "./deferral.ts";
 import { type EntryRows, ROW_BYTES } from "./entry-table.ts";
 import { NODE_SCHEMA, raise } from "./schema.ts";
 import { createStampTable, newRun, writeStamp } from "./stamp.ts";
@@ -31,6 +33,9 @@ const SMALL_TABLES = ["groups", "sides", "log"];
 export class Rewrite implements Mirror {
   readonly #source: Tables;
   readonly #sourcePath: string;
+  readonly #deferral: Deferral;
+  /** Syncs the new file in place of SQLite, if syncs were deferred when the rewrite began. */
+  #file: CachedFile | undefined;
   /** Undefined once the rewrite has ended. */
   #target: { readonly database: Database; readonly rows: EntryRows } | undefined;
   /** The last row copied. Null stands for the start of the side. */
@@ -40,7 +45,8 @@ export class Rewrite implements Mirror {
   /** Why a write could not be repeated in the new file. */
   #failure: unknown;
 
-  constructor(source: Tables, sourcePath: string) {
+  constructor(source: Tables, sourcePath: string, deferral: Deferral) {
+    this.#deferral = deferral;
     this.#source = source;
     this.#sourcePath = sourcePath;
     removeUnfinished(sourcePath);
@@ -49,7 +55,8 @@ export class Rewrite implements Mirror {
       chmodSync(database.filename, statSync(sourcePath).mode);
       database.run("PRAGMA locking_mode = EXCLUSIVE");
       database.run("PRAGMA journal_mode = OFF");
-      database.run("PRAGMA synchronous = FULL");
+      database.run(`PRAGMA synchronous = ${deferral.isOn() ? "OFF" : "FULL"}`);
+      if (deferral.isOn()) this.#file = new CachedFile(database.filename);
       database.run("BEGIN");
       database.run(`PRAGMA application_id = ${NODE_SCHEMA.applicationId}`);
       raise(database, NODE_SCHEMA, source.version);
@@ -58,10 +65,15 @@ export class Rewrite implements Mirror {
       this.#target = { database, rows: rowsOf(database) };
     } catch (error) {
       database.close(true);
+      this.#file?.close();
       removeUnfinished(sourcePath);
       throw error;
     }
     source.mirror = this;
+  }
+
+  get isSyncing(): boolean {
+    return this.#file?.isSyncing === true;
   }
 
   /** Whether the rewrite can continue. Throws the error that ended it, if the new file failed. */
@@ -79,6 +91,10 @@ export class Rewrite implements Mirror {
     if (side === undefined) return false;
     if (this.#unsyncedBytes >= SYNC_EVERY_BYTES) {
       database.run("COMMIT; BEGIN");
+      this.#file?.syncInBackground((error) => {
+        if (error) this.#failure ??= error;
+        this.#deferral.syncEnded();
+      });
       this.#unsyncedBytes = 0;
       return true;
     }
@@ -108,6 +124,7 @@ export class Rewrite implements Mirror {
     const { stamp } = this.#source.transactions;
     writeStamp(database, stamp, { run: newRun(), log: stamp.log });
     database.run("COMMIT");
+    this.#file?.syncNow();
     // Switching later would need a rollback journal under the database's own name.
     database.run("PRAGMA journal_mode = WAL");
     this.#end();
@@ -164,6 +181,7 @@ export class Rewrite implements Mirror {
     if (target === undefined) return;
     this.#target = undefined;
     this.#source.mirror = undefined;
+    this.#file?.close();
     target.database.close(true);
   }
 }

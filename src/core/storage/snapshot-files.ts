@@ -85,10 +85,17 @@ export class StorageWithFiles implements Storage, SnapshotFiles {
     }
   }
 
+  awaitsSync(): boolean {
+    return this.#rows.awaitsSync?.() === true;
+  }
+
   release({ group, name }: SnapshotFile): void {
     const adopted = new Map([...this.adopted].filter(([other]) => other !== group));
+    // The rows must be durable before the record, and the record before the removal.
+    this.#rows.sync?.();
     this.#rows.commit([naming(adopted)]);
     this.adopted = adopted;
+    this.#rows.sync?.();
     this.directory.remove(name);
   }
 

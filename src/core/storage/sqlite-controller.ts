@@ -15,10 +15,11 @@ import type {
 import { openDataDirectory } from "./data-directory.ts";
 import { type DirectoryOptions, openDatabase } from "./database.ts";
 import { DamagedRow, toOpeningError, toStorageError } from "./disk-error.ts";
+import { Reconnecting } from "./reconnecting.ts";
 import { CONTROLLER_SCHEMA, raise, versionOf } from "./schema.ts";
 import { setStrayFilesAside } from "./stray-files.ts";
 import { removeTornMark } from "./torn-mark.ts";
-import { Reconnecting, Transactions } from "./transactions.ts";
+import { Transactions } from "./transactions.ts";
 
 const { recoveryAdvice: RECOVERY_ADVICE } = CONTROLLER_SCHEMA;
 

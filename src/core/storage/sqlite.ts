@@ -1,6 +1,7 @@
 /**
  * Durable storage: one SQLite file in the node's data directory, plus a commit log of the changes
- * that are not in it yet. When `commit` returns, the changes are synced to disk.
+ * that are not in it yet. When `commit` returns, the changes are synced to disk, unless
+ * syncs are deferred.
  */
 
 import { dirname } from "node:path";
@@ -24,29 +25,33 @@ import {
 } from "./compaction.ts";
 import { openDataDirectory, removeImage, replaceDatabase } from "./data-directory.ts";
 import { type DirectoryOptions, openDatabase } from "./database.ts";
+import type { Deferral, DeferredSyncs } from "./deferral.ts";
 import type { DirectoryLock } from "./directory-lock.ts";
 import { DamagedRow, isDamage, toOpeningError, toStorageError } from "./disk-error.ts";
 import { removeLeftovers } from "./leftovers.ts";
 import type { LoggedChange } from "./log-record.ts";
 import { LoggedCommits, spanBytesFor } from "./logged-commits.ts";
+import { Reconnecting } from "./reconnecting.ts";
 import { recordFromJson, recordToJson } from "./record-json.ts";
 import { VERSION_FOR } from "./schema.ts";
 import { Sides } from "./sides.ts";
 import { setStrayFilesAside } from "./stray-files.ts";
 import { Tables } from "./tables.ts";
 import { removeTornMark } from "./torn-mark.ts";
-import { Reconnecting, type Transactions } from "./transactions.ts";
+import type { Transactions } from "./transactions.ts";
 
 /** A step takes a few tenths of a millisecond. */
 const VERIFIED_BYTES = 16 * 1024;
 
 export interface DiskStorage extends Required<Omit<RowStorage, "files">> {
+  /** Undefined without a log. */
+  readonly deferred: DeferredSyncs | undefined;
   /**
    * Reads the rows of a group that had this many entries at startup, and yields the bytes of each
    * step. Commits may run in between. Throws StorageError; after damage, so does every commit.
    */
   verifying(group: number, entries: number): Generator<number>;
-  /** Calls `wake` after each commit that leaves work for `checkpointAhead`. */
+  /** Calls `wake` after a commit that leaves work for `checkpointAhead`, or a background sync. */
   onCheckpointDue(wake: () => void): void;
   /**
    * Takes a short step of the log's checkpoint, which a commit would otherwise have to. Returns
@@ -134,6 +139,7 @@ interface NodeTables {
 
 class SqliteStorage implements DiskStorage {
   readonly durable = true;
+  readonly deferred: DeferredSyncs | undefined;
   readonly #opened: Opened;
   readonly #connection: Reconnecting<NodeTables>;
   readonly #logged: LoggedCommits;
@@ -141,6 +147,10 @@ class SqliteStorage implements DiskStorage {
   #closed = false;
   #hasCommitted = false;
   #damage: unknown;
+  /** The failure of a background sync, until a commit has thrown it. */
+  #unreported: unknown;
+  /** The connection whose failure would lose rows of `writeRows`, which the log does not have. */
+  #unsyncedRowsIn: Transactions | undefined;
   #wake = () => {};
   /** By group, an upper bound on the rows that were removed since startup. */
   readonly #removed = new Map<number, number>();
@@ -150,12 +160,18 @@ class SqliteStorage implements DiskStorage {
     const { spanBytesMax = FLUSHES_DRIVE ? 0 : spanBytesFor(options.maxMemoryBytes) } = options;
     this.#opened = opened;
     removeImage(databasePath);
-    this.#connection = new Reconnecting((before) => connect(opened, before));
+    const deferral: Deferral = {
+      isOn: () => this.deferred?.isOn === true,
+      syncEnded: (failure) => this.#syncEnded(failure),
+    };
+    this.#connection = new Reconnecting((before) => connect(opened, deferral, before));
     const { tables } = this.#connection.get();
-    this.#logged = new LoggedCommits(tables, databasePath, spanBytesMax);
+    this.#logged = new LoggedCommits(tables, databasePath, spanBytesMax, deferral);
+    this.deferred = spanBytesMax === 0 ? undefined : deferredSyncsOf(this.#logged);
     this.#compaction = new Compaction({
       path: databasePath,
       logged: this.#logged,
+      deferral,
       limits: options.compactionLimits,
       connected: () => this.#connected(),
       replaceFile: () => this.#replaceFile(),
@@ -184,6 +200,9 @@ class SqliteStorage implements DiskStorage {
   commit(changes: readonly GroupChange[]): void {
     try {
       if (this.#damage) throw this.#damage;
+      const unreported = this.#unreported;
+      this.#unreported = undefined;
+      if (unreported) throw unreported;
       const connected = this.#connected();
       const { tables, sides } = connected;
       for (const { group, adopt, forgotten } of changes) {
@@ -209,6 +228,29 @@ class SqliteStorage implements DiskStorage {
     this.#wake = wake;
   }
 
+  awaitsSync(): boolean {
+    return this.#logged.awaitsSync || this.#connection.current?.tables.mirror?.isSyncing === true;
+  }
+
+  sync(): void {
+    try {
+      const connected = this.#recovered();
+      this.#logged.log?.syncNow();
+      this.#checkUnsyncedRows();
+      if (this.#unsyncedRowsIn) connected.tables.transaction(() => {}, { synced: true });
+      this.#unsyncedRowsIn = undefined;
+    } catch (error) {
+      throw toStorageError(error, this.#opened.path);
+    }
+  }
+
+  #syncEnded(failure: unknown): void {
+    if (this.#closed) return;
+    this.#unreported ??= failure;
+    this.#wake();
+    this.deferred?.onSyncEnded(toStorageError(failure, this.#opened.path) as Error | undefined);
+  }
+
   checkpointAhead(): boolean {
     if (this.#damage) return false;
     try {
@@ -223,14 +265,35 @@ class SqliteStorage implements DiskStorage {
   writeRows(group: number, entries: readonly Entry[]): void {
     const { path } = this.#opened;
     try {
-      const connected = this.#connected();
-      if (this.#logged.failed) this.#commitToTables(connected, []);
+      const connected = this.#recovered();
       if (spareDiskBytes(path) < 0 && connected.tables.freeBytes === 0) throw nearlyFull(path);
-      this.#logged.besideLog(() => apply({ group, entries }, connected), { writesRows: true });
+      const side = connected.sides.knownCurrent(group);
+      if (this.deferred?.isOn && side !== undefined) this.#writeUnsynced(connected, side, entries);
+      else this.#logged.besideLog(() => apply({ group, entries }, connected), { writesRows: true });
       emptyWalIfShort(connected.tables, path);
     } catch (error) {
       throw toStorageError(error, path);
     }
+  }
+
+  /** Leaves out the keys in the log, because no row may reach the disk before its record. */
+  #writeUnsynced({ tables }: NodeTables, side: number, entries: readonly Entry[]): void {
+    this.#checkUnsyncedRows();
+    this.#unsyncedRowsIn = tables.transactions;
+    const write = () => {
+      for (const entry of entries) {
+        if (!this.#logged.has(side, entry.key)) tables.writer.put(side, entry.key, entry);
+      }
+    };
+    tables.transaction(write, { synced: false, isBackground: true });
+  }
+
+  /** Throws once if a failure may have lost such rows. */
+  #checkUnsyncedRows(): void {
+    const transactions = this.#unsyncedRowsIn;
+    if (!transactions?.failed) return;
+    this.#unsyncedRowsIn = undefined;
+    transactions.settle();
   }
 
   *staged(group: number): Generator<Entry> {
@@ -274,9 +337,8 @@ class SqliteStorage implements DiskStorage {
     // A rewrite would hide that rows are missing.
     if (this.#damage) return undefined;
     try {
-      const connected = this.#connected();
       // On an idle node, no commit would make up for an earlier failure.
-      if (this.#logged.failed) this.#commitToTables(connected, []);
+      this.#recovered();
       return yield* this.#compaction.pass(liveBytes);
     } catch (error) {
       throw toStorageError(error, this.#opened.path);
@@ -329,6 +391,13 @@ class SqliteStorage implements DiskStorage {
     return connected;
   }
 
+  /** Like `#connected`, but makes up for a failure at once. */
+  #recovered(): NodeTables {
+    const connected = this.#connected();
+    if (this.#logged.failed) this.#commitToTables(connected, []);
+    return connected;
+  }
+
   #commitToTables(connected: NodeTables, changes: readonly GroupChange[]): void {
     try {
       this.#logged.transaction(() => {
@@ -352,13 +421,27 @@ class SqliteStorage implements DiskStorage {
   }
 }
 
+function deferredSyncsOf(logged: LoggedCommits): DeferredSyncs {
+  return {
+    isOn: false,
+    onSyncEnded() {},
+    written: () => logged.log?.end.number ?? 0,
+    synced: () => logged.log?.synced ?? 0,
+    request: () => logged.log?.requestSync(),
+    isBehind: () => logged.isBehind,
+  };
+}
+
 /** `before` holds the objects of the failed connection, if this is a reconnect. */
-function connect({ path, options }: Opened, before?: NodeTables): NodeTables {
+function connect({ path, options }: Opened, deferral: Deferral, before?: NodeTables): NodeTables {
+  // A background sync fails outside any transaction, so nothing has canceled a rewrite yet.
+  before?.tables.mirror?.cancel();
   const checked = options.checked === true || before !== undefined;
   const database = openDatabase(path, { ...options, checked });
   try {
-    const tables = new Tables(database, options.checkpointPages);
+    const tables = new Tables(database, options.checkpointPages, deferral);
     const sides = new Sides(database, tables, before?.sides);
+    if (before) tables.transactions.takeOverFrom(before.transactions);
     return { sides, tables, transactions: tables.transactions };
   } catch (error) {
     database.close(true);

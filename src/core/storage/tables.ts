@@ -10,6 +10,7 @@ import type { Database, SQLQueryBindings, Statement } from "bun:sqlite";
 import { crc32 } from "node:zlib";
 import type { Version } from "../entries/formats/version.ts";
 import { BODY_ROWS } from "./body-rows.ts";
+import type { Deferral } from "./deferral.ts";
 import { DamagedRow } from "./disk-error.ts";
 import { type EntryRows, EntryTable } from "./entry-table.ts";
 import { hasSealedRows, MixedRows, sealedRows } from "./legacy/sealed-rows.ts";
@@ -25,6 +26,8 @@ export type RowStatements = Pick<EntryRows, "put" | "putUnlessNewer" | "remove">
 
 /** Writes to the tables, and repeats the writes in a copy of them (see rewrite.ts). */
 export interface Mirror extends RowStatements {
+  /** Whether another thread is syncing the copy. */
+  readonly isSyncing: boolean;
   /** Called after a rollback or a migration, which the copy can't follow. */
   cancel(): void;
 }
@@ -52,9 +55,9 @@ export class Tables {
   mirror: Mirror | undefined;
 
   /** See `DatabaseOptions` for `checkpointPages`. */
-  constructor(database: Database, checkpointPages?: number) {
+  constructor(database: Database, checkpointPages?: number, deferral?: Deferral) {
     this.#database = database;
-    this.transactions = new Transactions(database, checkpointPages);
+    this.transactions = new Transactions(database, checkpointPages, deferral);
     this.#putRecord = database.query(
       "REPLACE INTO groups (group_id, record, checksum) VALUES (?1, ?2, ?3)",
     );

@@ -9,12 +9,15 @@
  *
  * The first and the last transaction of each WAL change the stamp (see stamp.ts).
  */
-import { type Database, SQLiteError, type Statement } from "bun:sqlite";
+import { constants, type Database, SQLiteError, type Statement } from "bun:sqlite";
+import { attempt } from "#base/attempt.ts";
 import { FLUSHES_DRIVE } from "#base/files/drive.ts";
 import { invariant } from "#base/invariant.ts";
+import { CachedFile } from "./cached-file.ts";
+import { type Deferral, NO_DEFERRAL } from "./deferral.ts";
 import { readPragma } from "./schema.ts";
 import { type LogNeed, newRun, readStamp, type Stamp, writeStamp } from "./stamp.ts";
-import { cutWal, syncWal } from "./wal.ts";
+import { cutWal, HEADER_BYTES, syncWal, walOf } from "./wal.ts";
 
 /**
  * The WAL is checkpointed into the database when it reaches this many 4 KiB pages, and the commit
@@ -33,6 +36,14 @@ export interface TransactionOptions {
 
 /** How many frames the WAL has, and how many of them are in the database file. */
 type CheckpointColumns = [busy: number, frames: number, moved: number];
+type CheckpointMode = "PASSIVE" | "TRUNCATE";
+type SyncLevel = "FULL" | "NORMAL" | "OFF";
+
+/** A WAL checkpoint that continues with `rest` once `file` is synced. */
+interface PausedCheckpoint {
+  readonly file: CachedFile;
+  readonly rest: Generator<CachedFile>;
+}
 
 export class Transactions {
   /** The run in the stamps of this connection. */
@@ -44,7 +55,15 @@ export class Transactions {
   readonly #count: Statement<unknown, []> | undefined;
   readonly #pageBytes: number;
   readonly #checkpointPages: number;
-  #synced = true;
+  readonly #deferral: Deferral;
+  /** Once opened, they stay open, because closing any descriptor would release SQLite's lock. */
+  readonly #files: { wal?: CachedFile; database?: CachedFile } = {};
+  #paused: PausedCheckpoint | undefined;
+  /** Whether a background checkpoint has begun, and no checkpoint has ended since then. */
+  #isCheckpointUnfinished = false;
+  /** Whether the previous WAL is durably invalid, so that the next header needs no sync. */
+  #isWalErased = false;
+  #syncLevel: SyncLevel = "FULL";
   #frames = 0;
   /** How many frames are known to be synced. 0 if the database file has all of them. */
   #confirmed = 0;
@@ -53,7 +72,8 @@ export class Transactions {
   /** Whether the database file itself has a stamp of this run, which no earlier copy has. */
   #isClaimed = false;
 
-  constructor(database: Database, checkpointPages = CHECKPOINT_PAGES) {
+  constructor(database: Database, checkpointPages = CHECKPOINT_PAGES, deferral = NO_DEFERRAL) {
+    this.#deferral = deferral;
     this.#database = database;
     this.#checkpointPages = checkpointPages;
     // Created with `query`, so that closing the database finalizes them.
@@ -74,24 +94,68 @@ export class Transactions {
     return this.#failure !== undefined;
   }
 
+  /** Whether a transaction would first have to `settle`. */
+  get awaitsSync(): boolean {
+    return this.#paused !== undefined;
+  }
+
+  /**
+   * A sync of the previous connection may still be running. If that one is the first to learn of a
+   * lost page, only descriptors that are open by then learn of it too.
+   */
+  takeOverFrom(previous: Transactions): void {
+    if (previous.#files.wal) this.#files.wal = new CachedFile(walOf(this.#database.filename));
+  }
+
   /** Runs `work` atomically. If `synced`, it is durable on return. */
   run(work: () => void, { synced, isBackground, needsLog }: TransactionOptions): void {
     this.#guarded(() => {
       if (!this.#isClaimed) this.#ifRoom(() => this.#checkpoint("PASSIVE"));
       // Checkpoint first, so that a failure hits a commit that has not been acknowledged.
-      const isDue = isBackground && this.#frames >= BACKGROUND_PAGES;
-      if (isDue || this.#frames >= this.#checkpointPages) this.#checkpoint("PASSIVE");
+      const isDue = this.#isWalFull || (isBackground && this.#frames >= BACKGROUND_PAGES);
+      const canWait = this.#deferral.isOn() && !synced && !this.#isCheckpointUnfinished;
+      if (isDue && !canWait) this.#checkpoint("PASSIVE");
       const known = this.#stamp.log;
       const needsMore =
         needsLog && (needsLog.salt !== known.salt || needsLog.number > known.number);
       const next = { run: this.runId, log: needsMore ? needsLog : known };
       this.#transact(work, synced, needsMore || this.#frames === 0 ? next : undefined);
     });
+    if (isBackground && !synced) this.checkpointIfFull();
+  }
+
+  /** While syncs are deferred, this must follow a series of transactions in the foreground. */
+  checkpointIfFull(): void {
+    const isDue = this.#isWalFull && this.#deferral.isOn() && !this.awaitsSync;
+    if (isDue) this.checkpointInBackground("PASSIVE");
+  }
+
+  /** Begins a WAL checkpoint whose syncs run on another thread. */
+  checkpointInBackground(mode: CheckpointMode): void {
+    this.#guarded(() => this.#continue(this.#checkpointing(mode)));
+  }
+
+  /** Completes a background checkpoint on this thread. Throws if any sync has failed. */
+  settle(): void {
+    if (this.failed) throw this.#failure;
+    const paused = this.#paused;
+    if (paused === undefined) return;
+    this.#paused = undefined;
+    this.#guarded(() => {
+      paused.file.syncNow();
+      for (const file of paused.rest) file.syncNow();
+    });
   }
 
   /** Moves the whole WAL into the database file, makes that durable, and truncates the WAL. */
   emptyWal(): void {
     this.#guarded(() => this.#checkpoint("TRUNCATE"));
+  }
+
+  /** Like `emptyWal`, but in the background while syncs are deferred. */
+  emptyWalSoon(): void {
+    if (this.#deferral.isOn()) this.checkpointInBackground("TRUNCATE");
+    else this.emptyWal();
   }
 
   /** Call it before a clean stop, so that the file is not taken for a copy made during the run. */
@@ -101,14 +165,30 @@ export class Transactions {
 
   /** Closes the connection. After a failure, unsynced frames are kept out of the database file. */
   close(): void {
+    if (this.#files.wal !== undefined) this.#endBackgroundSyncs();
     if (this.failed && this.#count !== undefined) {
       cutWal(this.#database.filename, this.#confirmed, this.#pageBytes);
     }
     this.#database.close(true);
+    for (const file of Object.values(this.#files)) file.close();
+  }
+
+  /** When it closes, SQLite deletes a WAL that it has copied, whether or not the copy is synced. */
+  #endBackgroundSyncs(): void {
+    attempt(() => this.settle());
+    attempt(() => this.#setSyncLevel("FULL"));
+    this.#paused = undefined;
+    if (!this.failed && this.#syncLevel === "FULL") return;
+    this.#database.run("PRAGMA journal_size_limit = -1");
+    this.#database.fileControl(constants.SQLITE_FCNTL_PERSIST_WAL, 1);
+  }
+
+  get #isWalFull(): boolean {
+    return this.#frames >= this.#checkpointPages;
   }
 
   #guarded(work: () => void): void {
-    if (this.#failure !== undefined) throw this.#failure;
+    this.settle();
     try {
       work();
     } catch (error) {
@@ -131,7 +211,7 @@ export class Transactions {
   #transact(work: () => void, synced: boolean, next?: Pick<Stamp, "run" | "log">): void {
     // A transaction is still open if even its rollback failed.
     if (this.#database.inTransaction) this.#database.run("ROLLBACK");
-    this.#sync(synced);
+    this.#setSyncLevel(synced ? "FULL" : this.#isWalErased ? "OFF" : "NORMAL");
     this.#begin.run();
     const stamp = next ? writeStamp(this.#database, this.#stamp, next) : this.#stamp;
     work();
@@ -150,14 +230,67 @@ export class Transactions {
    * Copies the WAL into the database file; SQLite's automatic checkpoint would hide a failure. The
    * WAL is synced first, because frames that are partly copied must never be truncated.
    */
-  #checkpoint(mode: "PASSIVE" | "TRUNCATE"): void {
-    if (this.#frames > 0 || !this.#isClaimed) this.#seal(this.runId);
-    syncWal(this.#database.filename);
+  #checkpoint(mode: CheckpointMode): void {
+    this.#beginCheckpoint();
+    this.#syncWal();
     this.#confirmed = this.#frames;
+    this.#setSyncLevel("NORMAL");
+    this.#endCheckpoint(mode, this.#copyFrames(mode));
+  }
+
+  /** Does the same, but yields each file that must be synced. No transaction may run meanwhile. */
+  *#checkpointing(mode: CheckpointMode): Generator<CachedFile> {
+    const files = this.#files;
+    files.wal ??= new CachedFile(walOf(this.#database.filename));
+    files.database ??= new CachedFile(this.#database.filename);
+    this.#isCheckpointUnfinished = true;
+    this.#beginCheckpoint();
+    yield files.wal;
+    this.#confirmed = this.#frames;
+    this.#setSyncLevel("OFF");
+    const frames = this.#copyFrames("PASSIVE");
+    yield files.database;
+    this.#endCheckpoint(mode, frames);
+    if (frames > 0) return;
+    // If only its later frames were overwritten, the WAL would bring back older pages.
+    if (mode === "TRUNCATE") this.#copyFrames(mode);
+    else files.wal.write(new Uint8Array(HEADER_BYTES), 0);
+    yield files.wal;
+    this.#isWalErased = true;
+  }
+
+  #continue(rest: Generator<CachedFile>): void {
+    const step = rest.next();
+    if (step.done) return;
+    const paused = { file: step.value, rest };
+    this.#paused = paused;
+    paused.file.syncInBackground((error) => {
+      if (error) this.#failure ??= error;
+      if (this.#paused === paused) {
+        this.#paused = undefined;
+        // If the disk is full, the next transaction repeats the checkpoint and reports that.
+        attempt(() => this.#guarded(() => this.#continue(rest)));
+      }
+      this.#deferral.syncEnded(this.#failure);
+    });
+  }
+
+  #beginCheckpoint(): void {
+    if (this.#frames > 0 || !this.#isClaimed) this.#seal(this.runId);
+    this.#isWalErased = false;
+  }
+
+  /** Returns the number of frames that the WAL keeps. */
+  #copyFrames(mode: CheckpointMode): number {
     const statement = this.#database.query(`PRAGMA wal_checkpoint(${mode})`);
     const [[, frames, moved]] = statement.values() as [CheckpointColumns];
-    this.#frames = moved === frames ? 0 : frames;
-    this.#confirmed = this.#frames;
+    return moved === frames ? 0 : frames;
+  }
+
+  #endCheckpoint(mode: CheckpointMode, frames: number): void {
+    this.#frames = frames;
+    this.#confirmed = frames;
+    this.#isCheckpointUnfinished = false;
     this.#isClaimed = this.#stamp.run === this.runId;
     invariant(mode === "PASSIVE" || this.#frames === 0, "no reader holds up a WAL checkpoint");
   }
@@ -167,15 +300,21 @@ export class Transactions {
     const [[, frames]] = this.#count.values() as [CheckpointColumns];
     // SQLite skips the sync of a transaction that changes no page, as when its rows exist already.
     const skipped = synced && frames === this.#frames && frames > this.#confirmed;
-    if (skipped) syncWal(this.#database.filename);
+    if (skipped) this.#syncWal();
     this.#frames = frames;
     if (synced) this.#confirmed = frames;
   }
 
-  #sync(synced: boolean): void {
-    if (synced === this.#synced) return;
-    this.#database.run(`PRAGMA synchronous = ${synced ? "FULL" : "NORMAL"}`);
-    this.#synced = synced;
+  /** A new descriptor would miss a failure that another thread has seen, but not yet reported. */
+  #syncWal(): void {
+    if (this.#files.wal === undefined) syncWal(this.#database.filename);
+    else this.#files.wal.syncNow();
+  }
+
+  #setSyncLevel(level: SyncLevel): void {
+    if (level === this.#syncLevel) return;
+    this.#database.run(`PRAGMA synchronous = ${level}`);
+    this.#syncLevel = level;
   }
 
   #undo(): void {
@@ -191,41 +330,4 @@ export class Transactions {
 function mayHaveFailedSync(error: unknown): boolean {
   if (error instanceof SQLiteError) return error.code !== "SQLITE_FULL";
   return (error as { syscall?: unknown } | null)?.syscall !== undefined;
-}
-
-/** Holds the objects that use a connection, and replaces them after a disk failure. */
-export class Reconnecting<Users extends { readonly transactions: Transactions }> {
-  readonly #connect: (before: Users | undefined) => Users;
-  #last: Users;
-  #isOpen = true;
-
-  /** `connect` receives the objects that used the previous connection, which is closed by then. */
-  constructor(connect: (before: Users | undefined) => Users) {
-    this.#connect = connect;
-    this.#last = connect(undefined);
-  }
-
-  /**
-   * Returns the objects of a healthy connection. If reconnecting fails, it throws the disk's error
-   * and tries again on the next call.
-   */
-  get(): Users {
-    if (this.#last.transactions.failed) this.close();
-    if (!this.#isOpen) {
-      this.#last = this.#connect(this.#last);
-      this.#isOpen = true;
-    }
-    return this.#last;
-  }
-
-  /** Unlike `get`, this never opens a connection. */
-  get current(): Users | undefined {
-    return this.#isOpen ? this.#last : undefined;
-  }
-
-  close(): void {
-    if (!this.#isOpen) return;
-    this.#last.transactions.close();
-    this.#isOpen = false;
-  }
 }

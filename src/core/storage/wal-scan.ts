@@ -35,6 +35,8 @@ export function scanWal(databasePath: string): WalScan {
 function scanFile(scan: WalScan, readNext: (into: Buffer) => boolean): void {
   const header = Buffer.alloc(HEADER_BYTES);
   readNext(header);
+  // A checkpoint in the background empties the WAL in this way.
+  if (header.every((byte) => byte === 0)) return;
   const checksum = new Checksum().add(header.subarray(0, 24));
   scan.isTorn = header.readUInt32BE(0) !== MAGIC || !checksum.isAt(header, 24);
   if (scan.isTorn) return;

@@ -15,12 +15,18 @@ export const DEFAULT_SAVE_RULES: readonly SaveRule[] = [
 /** The options of SHUTDOWN that decide about the RDB file. */
 export type StopMode = "save" | "nosave" | "default";
 
+/** `no` syncs once a second too. Each value also applies without `appendonly`. */
+export type AppendFsync = "always" | "everysec" | "no";
+
 export interface FileSettings {
   /** `dir`, as an absolute path. */
   readonly directory: string;
   readonly dbFilename: string;
   readonly saveRules: readonly SaveRule[];
   readonly appendOnly: boolean;
+  readonly appendFsync?: AppendFsync | undefined;
+  /** KVNODE_APPENDFSYNC, which also applies to a directory of release 0.8. */
+  readonly appendFsyncVariable?: AppendFsync | undefined;
   readonly appendDirname: string;
   readonly appendFilename: string;
   /** `aof-load-truncated`: whether a torn last command is dropped instead of refused. */

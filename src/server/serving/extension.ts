@@ -12,7 +12,7 @@ import { removeMarks } from "./marks.ts";
 import type { ProcessParts } from "./process.ts";
 
 export interface Extension extends Pick<Interpreter, "wrote"> {
-  readonly redis?: Pick<RedisParts, "persistence" | "flushedAll" | "configuration">;
+  readonly redis?: Pick<RedisParts, "persistence" | "flushedAll" | "configuration" | "syncs">;
   /** The server for which RDB files are written. */
   readonly origin?: () => Partial<Origin>;
   wrap?(storage: NodeStorage): NodeStorage;

@@ -45,13 +45,18 @@ export class Housekeeping {
   #diskChecksToSkip = 0;
   #verificationsToSkip = 0;
   #lacksRoom = false;
+  /** Wakes the tasks that wait for a background sync. */
+  readonly #paused: (() => void)[] = [];
 
   constructor(parts: HousekeepingParts) {
     this.#parts = parts;
     const { clock, storage } = parts;
     clock.scheduler.checks.every(clock, CHECK_EVERY_MS, () => this.#check());
     const chore = clock.scheduler.pacer.chore(clock, "gaining", (step) => this.#checkpoint(step));
-    storage.onCheckpointDue?.(chore.wake);
+    storage.onCheckpointDue?.(() => {
+      chore.wake();
+      while (this.#paused.length > 0) this.#paused.pop()?.();
+    });
   }
 
   /** Call this in the turn in which the clock's owner ends, before the storage is closed. */
@@ -145,12 +150,18 @@ export class Housekeeping {
   #start(task: Task, steps: Generator<undefined>): void {
     if (this.#running.has(task)) return;
     this.#running.set(task, steps);
-    const { clock } = this.#parts;
+    const { clock, storage } = this.#parts;
     // Memory has a limit, so its compaction must not wait behind backups.
     const lane = task === "memory" ? "gaining" : "bulk";
     const chore = clock.scheduler.pacer.chore(clock, lane, (step) => {
-      while (steps.next().done !== true) if (step.over) return true;
-      this.#running.delete(task);
+      while (task === "memory" || !storage.awaitsSync?.()) {
+        if (steps.next().done) {
+          this.#running.delete(task);
+          return false;
+        }
+        if (step.over) return true;
+      }
+      this.#paused.push(chore.wake);
       return false;
     });
     chore.wake();

@@ -47,7 +47,7 @@ export interface LoadOptions {
 
 export interface NodeStorage
   extends Storage,
-    Partial<Pick<DiskStorage, "onCheckpointDue" | "checkpointAhead">> {
+    Partial<Pick<DiskStorage, "onCheckpointDue" | "checkpointAhead" | "awaitsSync" | "deferred">> {
   /** Verifies the rows that an image has left unread. Throws StorageError. */
   verifying?(): Generator<number>;
   /** Leaves an image of these replicas, which must equal what was committed for their groups. */
@@ -75,6 +75,8 @@ export async function loadStorage(options: LoadOptions): Promise<NodeStorage> {
     compacting: (liveBytes) => storage.compacting(liveBytes),
     onCheckpointDue: (wake) => storage.onCheckpointDue(wake),
     checkpointAhead: () => storage.checkpointAhead(),
+    awaitsSync: () => storage.awaitsSync(),
+    deferred: storage.deferred,
     verifying: () => image.verifying(storage),
     close: (replicas) =>
       storage.close((isIntact) => {

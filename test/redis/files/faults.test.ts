@@ -2,6 +2,7 @@
 import { afterEach, describe, expect, mock, spyOn, test } from "bun:test";
 import { closeSync, cpSync, existsSync, openSync, rmSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { own } from "#base/files/drive.ts";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 import { findAppendOnly } from "#server/redis-aof/find.ts";
 import { readAppendOnly } from "#server/redis-aof/read.ts";
@@ -32,6 +33,8 @@ class Life {
   readonly directory = newDirectory();
   /** The keys that a start may find after a fault at this moment, joined into one word. */
   allowed: string[] = [];
+  /** The earlier keys that a power failure may bring back, because a sync was deferred. */
+  unsynced: string[] = [];
   /** Whether Redis must not start from the append-only files with other keys than those. */
   isGuarded = false;
   readonly #flags: string[];
@@ -53,24 +56,32 @@ class Life {
 
   async #writeAndSave(): Promise<void> {
     await using node = await start(this.directory, this.#flags);
-    this.isGuarded = this.#flags.length > 0;
+    this.isGuarded = this.#flags.includes("--appendonly");
+    this.unsynced = ["a"];
     await this.#change("ab", () => node.ask("SET b 1"));
     // This write comes after the snapshot, and after the draft was found to be complete.
     const { rename } = disk;
     using restoring = new DisposableStack();
     restoring.defer(() => void Object.assign(disk, { rename }));
     disk.rename = async (from, to) => {
-      if (to.endsWith("dump.rdb")) await this.#change("abc", () => node.ask("SET c 1"));
+      if (to.endsWith("dump.rdb")) {
+        this.unsynced = ["ab"];
+        await this.#change("abc", () => node.ask("SET c 1"));
+      }
       await rename(from, to);
     };
     await node.ask("SAVE");
+    await node.ask("WAITAOF 1 0 0");
+    this.unsynced = [];
   }
 
   async #endWithoutSave(): Promise<void> {
     await using node = await start(this.directory, this.#flags);
+    this.unsynced = ["d"];
     await this.#change("de", () => node.ask("SET e 1"));
-    const kept = this.#flags.length > 0 ? "de" : "d";
+    const kept = this.#flags.includes("--appendonly") ? "de" : "d";
     await this.#change(kept, () => sendShutdown(node.port, "NOSAVE FORCE").then(() => node.ended));
+    this.unsynced = [];
   }
 
   async #keepAfterRefusal(): Promise<void> {
@@ -106,14 +117,18 @@ class Life {
   }
 }
 
-type Remains = Pick<Life, "directory" | "allowed" | "isGuarded">;
+type Remains = Pick<Life, "directory" | "allowed" | "unsynced" | "isGuarded">;
 
 /** The node starts unattended with every write, and its next stop leaves them in Redis's files. */
-async function check({ directory, allowed, isGuarded }: Remains, flags: string[]): Promise<void> {
+async function check(
+  { directory, allowed, isGuarded }: Remains,
+  flags: string[],
+  earlier: readonly string[] = [],
+): Promise<void> {
   if (isGuarded) expect(await keysForRedis(directory)).toBeOneOf([...allowed, "refused"]);
   await using node = await start(directory, flags);
   const keys = ((await node.ask("KEYS *")) as string[]).join("");
-  expect(keys).toBeOneOf(allowed);
+  expect(keys).toBeOneOf([...allowed, ...earlier]);
   await node.stop();
   expect(wordOf(readRdbFile(join(directory, "dump.rdb")).records)).toBe(keys);
   if (flags.length > 0) expect(await keysForRedis(directory)).toBe(keys);
@@ -144,14 +159,22 @@ function mount(volume: EmulatedVolume): Disposable {
     volume.sync(handle);
     closeSync(handle);
   });
+  spyOn(own, "syncData").mockImplementation((handle, done) => {
+    setImmediate(() => volume.sync(handle) && done(null));
+  });
   const restore = interceptSystemCalls(volume);
   if (typeof restore === "string") throw new Error(restore);
   return { [Symbol.dispose]: restore };
 }
 
 describe.if(existsSync("/dev/shm")).each(CASES)("with %s, from step %d", (_, offset, flags) => {
-  test.each(["a kill", "a power failure"])("%s at any step needs no person", async (fault) => {
-    const life = new Life(flags);
+  test.each([
+    ["a kill", "everysec"],
+    ["a power failure", "everysec"],
+    ["a power failure", "always"],
+  ])("%s at any step needs no person, with %s", async (fault, mode) => {
+    const life = new Life([...flags, "--appendfsync", mode]);
+    const mayRevert = fault === "a power failure" && mode === "everysec";
     const volume = new EmulatedVolume(life.directory, createSeededRandom(SEED + offset));
     const remains: Remains[] = [];
     let step = 0;
@@ -168,7 +191,7 @@ describe.if(existsSync("/dev/shm")).each(CASES)("with %s, from step %d", (_, off
     }
     mock.restore();
     expect(remains.length).toBeGreaterThan(100 / EVERY);
-    for (const each of remains) await check(each, flags);
+    for (const each of remains) await check(each, flags, mayRevert ? each.unsynced : []);
   });
 
   test("a disk that fills at any step is named, and loses nothing", async () => {

@@ -22,7 +22,8 @@ export function launch(directory: string, flags: string[] = [], env = {}) {
   const stop = () => Promise.try(stops.resolve).then(() => ended);
   const ask = async (command: string) => (await runCommands(port, [command.split(" ")]))[0];
   const ready = Promise.race([started.promise, ended]);
-  return { port, ask, stop, ready, ended, [Symbol.asyncDispose]: stop };
+  const events = () => logger.recent.after(0).map(({ type }) => type);
+  return { port, events, ask, stop, ready, ended, [Symbol.asyncDispose]: stop };
 }
 
 export async function start(directory: string, flags?: string[]) {

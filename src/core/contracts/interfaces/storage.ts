@@ -91,8 +91,15 @@ export interface Storage {
 }
 
 export interface RowStorage extends Storage {
-  /** Durably writes entries that the live state already has in its file. Throws StorageError. */
+  /** Whether background work should wait, because its next step would block on a deferred sync. */
+  awaitsSync?(): boolean;
+  /**
+   * Writes entries that the live state already has in its file. Throws StorageError, after which
+   * the caller must write all of them again.
+   */
   writeRows(group: number, entries: readonly Entry[]): void;
+  /** Makes all commits and rows durable, if their syncs were deferred. Throws like `writeRows`. */
+  sync?(): void;
 }
 
 /**
@@ -102,7 +109,7 @@ export interface RowStorage extends Storage {
 export const ROW_SPACE = 3;
 
 /** See src/core/replication/follower/BULK.md. */
-export interface SnapshotFiles extends Pick<RowStorage, "writeRows"> {
+export interface SnapshotFiles extends Pick<RowStorage, "writeRows" | "awaitsSync"> {
   readonly directory: Directory;
   /** By group, the files that are part of a live state. */
   readonly adopted: ReadonlyMap<number, SnapshotFile>;

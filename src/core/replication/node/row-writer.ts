@@ -75,7 +75,7 @@ export class RowWriter {
     const entries = replica.sorted();
     try {
       while (file && files.adopted.get(number)?.name === file.name && group.replica === replica) {
-        if (!group.isStored) {
+        if (!group.isStored || files.awaitsSync?.()) {
           yield UNSTORED_MS;
           continue;
         }

@@ -76,6 +76,8 @@ export class Journal {
   #failure: StorageError | undefined;
   #stopped = false;
   observer: JournalObserver | undefined;
+  /** Whether the replies to stored changes must wait for `resume`, because syncs are behind. */
+  holdsReplies = (): boolean => false;
 
   constructor(options: JournalOptions) {
     this.#options = options;
@@ -105,6 +107,11 @@ export class Journal {
   gather(participant: Participant): void {
     this.schedule(participant);
     this.#gathered = true;
+  }
+
+  resume(): void {
+    // An ordinary turn also stores what has changed meanwhile.
+    for (const participant of this.#waiting) this.schedule(participant);
   }
 
   stop(): void {
@@ -160,7 +167,7 @@ export class Journal {
       const nowMs = this.#options.clock.nowMs();
       this.#options.disk?.endTurn(nowMs, nowMs);
     }
-    this.#notify();
+    if (!this.holdsReplies()) this.#notify();
   }
 
   #store(changes: readonly GroupChange[]): void {

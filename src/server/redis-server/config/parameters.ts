@@ -28,7 +28,7 @@ export function parametersOf(
     ...(files && {
       dbfilename: files.dbFilename,
       save: showSaveRules(files.saveRules),
-      appendfsync: values.appendfsync ?? "always",
+      appendfsync: files.appendFsync ?? "everysec",
       appendonly: files.appendOnly,
       appenddirname: files.appendDirname,
       appendfilename: files.appendFilename,

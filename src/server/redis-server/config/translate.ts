@@ -18,6 +18,7 @@ import { DIRECTIVE_OF } from "./terms.ts";
 import { tlsPolicyOf } from "./tls.ts";
 import { usersOf } from "./users.ts";
 import {
+  appendFsyncOf,
   isProtectedByDefault,
   namesGroup,
   PREFIX,
@@ -46,7 +47,11 @@ export function translate(config: RedisConfig, env: Environment, terminal = fals
   const { own, misspelled } = readVariables(env);
   const isMember = namesGroup(own);
   const opensHttp = isMember || own.PORT !== undefined;
-  const files = { ...filesOf(values), hasMaxMemory: Boolean(values.maxmemory || own.MAX_MEMORY) };
+  const files = {
+    ...filesOf(values),
+    hasMaxMemory: Boolean(values.maxmemory || own.MAX_MEMORY),
+    appendFsyncVariable: appendFsyncOf(env),
+  };
   const notes = notesOnIgnored(config.ignored);
   const limits = limitsOf(values, availableMemory(), notes);
   const preset = {
@@ -124,6 +129,7 @@ function filesOf(values: RedisConfig["values"]): FileSettings {
     dbFilename: values.dbfilename ?? "dump.rdb",
     saveRules: values.save ?? DEFAULT_SAVE_RULES,
     appendOnly: values.appendonly ?? false,
+    appendFsync: values.appendfsync,
     appendDirname: values.appenddirname ?? "appendonlydir",
     appendFilename: values.appendfilename ?? "appendonly.aof",
     loadsTruncated: values["aof-load-truncated"] ?? true,

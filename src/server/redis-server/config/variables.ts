@@ -7,6 +7,7 @@ import { cleanValue } from "../../config/clean-value.ts";
 import { misspelledVariables } from "../../config/misspelled.ts";
 import { type Environment, SettingError } from "../../config/setting.ts";
 import { SETTINGS, type SettingName, settingNames } from "../../config/table.ts";
+import type { AppendFsync } from "../file-settings.ts";
 
 export const PREFIX = "KVNODE_";
 /** The commands that are clients read these, and may run in the same container. */
@@ -37,6 +38,13 @@ export function readVariables(env: Environment): { own: Variables; misspelled: r
 
 export function namesGroup(own: Variables): boolean {
   return Boolean(own.MEMBERS ?? own.FOLLOWERS) || /follower/i.test(own.ROLE ?? "");
+}
+
+export function appendFsyncOf(env: Environment): AppendFsync | undefined {
+  const word = cleanValue(env.KVNODE_APPENDFSYNC ?? "").toLowerCase();
+  if (word === "") return undefined;
+  if (word === "always" || word === "everysec" || word === "no") return word;
+  throw new SettingError("KVNODE_APPENDFSYNC is not allowed: expected everysec, always or no.");
 }
 
 /** The default of `protected-mode`, which an image turns off. */

@@ -35,6 +35,8 @@ export interface Contents {
   readonly wasMember?: boolean;
   /** Whether this directory was filled from no files, or from files that kvnode had seen before. */
   readonly isReload?: boolean;
+  /** Whether release 0.8 has run here, which promised that whatever `appendfsync` said. */
+  readonly syncsEachWrite?: boolean | undefined;
   readonly saving?: Saving | undefined;
 }
 

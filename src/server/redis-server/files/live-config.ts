@@ -12,11 +12,13 @@ import { scriptTimeoutOf } from "../config/limits.ts";
 import { ignoredParameters, scriptParameters, showSaveRules } from "../config/parameters.ts";
 import type { Values } from "../config/read.ts";
 import type { Saves } from "./saves.ts";
+import type { Syncs } from "./syncs.ts";
 
 interface Parts extends Pick<ExtensionParts, "node" | "server" | "connections"> {
   /** The directives in effect. They change in place, because the advice in errors reads them. */
   readonly values: Values;
   readonly saves: Saves;
+  readonly syncs: Syncs;
 }
 
 export class LiveConfig implements Configuration {
@@ -28,19 +30,14 @@ export class LiveConfig implements Configuration {
     this.#parts = parts;
   }
 
-  /** What the operator has asked for. Every write is synced, which satisfies each value. */
-  get appendFsync(): NonNullable<Values["appendfsync"]> {
-    return this.#parts.values.appendfsync ?? "always";
-  }
-
   get parameters(): Configuration["parameters"] {
-    const { values, saves, server } = this.#parts;
+    const { values, saves, syncs, server } = this.#parts;
     return {
       ...this.#ignored,
       ...scriptParameters(server.scripts.parts.scriptTimeoutMs),
       ...(values.maxmemory === 0 && { maxmemory: 0 }),
       save: showSaveRules(saves.rules),
-      appendfsync: this.appendFsync,
+      appendfsync: syncs.mode,
     };
   }
 
@@ -82,9 +79,9 @@ export class LiveConfig implements Configuration {
   }
 
   #apply(changes: Changes): void {
-    const { node, server, connections, saves, values } = this.#parts;
+    const { node, server, connections, saves, syncs, values } = this.#parts;
     const { memory, group } = node;
-    const { maxmemory, maxclients, timeout, save } = changes;
+    const { maxmemory, maxclients, timeout, save, appendfsync } = changes;
     const { "maxmemory-policy": policy, "busy-reply-threshold": scriptMs } = changes;
     Object.assign(values, changes);
     if (maxmemory !== undefined) {
@@ -99,6 +96,7 @@ export class LiveConfig implements Configuration {
     }
     if (timeout !== undefined) server.clientLimits.idleSeconds = timeout;
     if (save !== undefined) saves.rules = save;
+    if (appendfsync !== undefined) syncs.mode = appendfsync;
     if (scriptMs !== undefined) server.scripts.parts.scriptTimeoutMs = scriptTimeoutOf(scriptMs);
   }
 }

@@ -2,6 +2,7 @@
 import { existsSync } from "node:fs";
 import { basename, dirname, join, relative } from "node:path";
 import { maxOf } from "#base/arrays.ts";
+import { unlessAborted } from "#base/clock.ts";
 import type { Logger } from "#base/logging/log.ts";
 import { clockOriginOf } from "#core/engine/wall-clock.ts";
 import { formatManifest } from "../../redis-aof/manifest.ts";
@@ -13,12 +14,14 @@ import { checksumOf, FORMATS, type Format, find, listedIn, locate, manifestOf } 
 import { toFields } from "./label.ts";
 import type { Ledger } from "./ledger.ts";
 import type { Place } from "./marking.ts";
+import type { Syncs } from "./syncs.ts";
 import { type WritingParts, writeSnapshot } from "./write-snapshot.ts";
 
 export interface SaveParts extends WritingParts {
   readonly files: FileSettings;
   readonly ledger: Ledger;
   readonly logger: Logger;
+  readonly syncs: Pick<Syncs, "all">;
   readonly formats: readonly Format[];
   /** Whether a client has written since the save began. */
   isStale(): boolean;
@@ -61,6 +64,8 @@ export async function save(parts: SaveParts): Promise<number> {
       for (const path of pathsOf(target)) await disk.sync(draftOf(path));
       added.push(await checksumOf(target.format, pathsOf(target).map(draftOf)));
     }
+    // The next start prefers the data directory, which therefore must not be older than a save.
+    await unlessAborted(signal, parts.syncs.all());
     const appendOnly = targets.find(({ format }) => format === "aof");
     const place = appendOnly && (await watchDraft(appendOnly, bytes, parts));
     await preserveForeign(parts);

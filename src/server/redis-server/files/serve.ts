@@ -9,6 +9,7 @@ import { catchStopSignals } from "#base/stop-signals.ts";
 import { type GroupChange, StorageError } from "#core/contracts/interfaces/storage.ts";
 import { clockOriginOf, inheritClockOrigin } from "#core/engine/wall-clock.ts";
 import { overdraftOf } from "#core/replication/resources/memory.ts";
+import type { DeferredSyncs } from "#core/storage/deferral.ts";
 import { lockDirectory } from "#core/storage/directory-lock.ts";
 import { removeLeftovers } from "#core/storage/leftovers.ts";
 import type { GroupNodeSettings } from "../../config/settings.ts";
@@ -39,6 +40,8 @@ import {
   watchAppendOnly,
 } from "./start.ts";
 import { whyOlderThanSave } from "./survey.ts";
+import { chooseSyncMode } from "./sync-mode.ts";
+import { Syncs } from "./syncs.ts";
 
 /** Throws CommandError if the node can't start, or if the files lack writes when it has stopped. */
 export async function serveWithFiles(
@@ -123,6 +126,8 @@ interface Parts extends Pick<Translation, "values"> {
 class NodeWithFiles implements Extension {
   readonly #parts: Parts;
   readonly #staging = new StagingStorage();
+  readonly #syncs = new Syncs();
+  #deferred: DeferredSyncs | undefined;
   /** Undefined until clients are served. */
   #saves: Saves | undefined;
   #config: LiveConfig | undefined;
@@ -143,7 +148,8 @@ class NodeWithFiles implements Extension {
   readonly origin = () => this.#parts.start.ledger.contents;
   readonly wrote: Extension["wrote"] = (writes) => this.#saves?.wrote(writes);
   readonly redis = {
-    persistence: () => this.#saves?.info ?? {},
+    persistence: () => ({ ...this.#saves?.info, ...this.#syncs.info }),
+    syncs: this.#syncs,
     configuration: () => this.#config,
     flushedAll: async () => await this.#saves?.flushedAll(),
   };
@@ -151,10 +157,16 @@ class NodeWithFiles implements Extension {
   readonly wrap: NonNullable<Extension["wrap"]> = (storage) => {
     const { ledger, survey, loads } = this.#parts.start;
     this.#staging.target = storage;
+    this.#deferred = storage.deferred;
     const commit = (changes: readonly GroupChange[]) => {
-      if (this.#saves?.hasJoinedGroup) ledger.uncover();
+      if (this.#saves?.hasJoinedGroup) {
+        ledger.uncover();
+        // Elections rely on it, from the commit that adds the first peer on.
+        this.#syncs.mode = "always";
+      }
       ledger.beforeCommit();
       this.#staging.commit(changes);
+      this.#syncs.committed(changes);
     };
     const load = () => {
       const groups = [...storage.load()];
@@ -170,7 +182,7 @@ class NodeWithFiles implements Extension {
     const { files, values, start, logger, stack, refuse } = this.#parts;
     const { ledger, survey, loads, source } = start;
     const leader = await unlessAborted(parts.stopping, leaderOf(parts));
-    const shared = { ...parts, files, leader, logger };
+    const shared = { ...parts, files, leader, logger, syncs: this.#syncs };
     followDataLimit(parts.garbage, parts.node, parts.server.budgets);
     try {
       if (loads) {
@@ -187,12 +199,21 @@ class NodeWithFiles implements Extension {
       // Without a marker, Redis would miss the coming writes in silence.
       if (failure && files.appendOnly) throw new CommandError(failure, EXIT.temporary);
       stack.defer(addCommands(commandsFor(this.#saves)));
-      this.#config = new LiveConfig({ ...parts, values, saves: this.#saves });
+      this.#config = new LiveConfig({ ...shared, values, saves: this.#saves });
+      this.#startSyncs(parts);
       if (values.maxmemory) evictExcess(parts);
     } catch (error) {
       if (error === parts.stopping.reason) throw error;
       refuse(error instanceof UsageError ? failedLoad(error, survey) : error);
     }
+  }
+
+  #startSyncs({ node: { journal, group, clock, durable } }: ExtensionParts): void {
+    const { files, start, logger } = this.#parts;
+    const deferred = this.#deferred;
+    const choice = chooseSyncMode(files, start.ledger.contents, deferred !== undefined || !durable);
+    this.#syncs.start({ deferred, journal, group, clock, logger }, choice.appendfsync);
+    if (durable) logger.info("storage.sync_mode", { ...choice });
   }
 
   async end(): Promise<void> {

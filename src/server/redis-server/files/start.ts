@@ -48,6 +48,11 @@ export async function prepareStart(files: FileSettings, failure?: StorageError):
   if (decision.action === "refuse") throw refusalFor(decision.reason, survey);
   const appendOnly = join(directory, files.appendDirname);
   if (files.appendOnly && existsSync(appendOnly)) accessSync(appendOnly, constants.W_OK);
+  // Data without a ledger is that of a member or of `kvnode serve`, which sync each write too.
+  const { version, run } = earlier.contents;
+  if (version === 1 || (decision.action === "keep" && run === undefined)) {
+    earlier.contents = { ...earlier.contents, syncsEachWrite: true };
+  }
   if (decision.action === "keep") {
     return { survey, ledger: earlier, loads: false, source: undefined };
   }
@@ -60,8 +65,8 @@ export async function prepareStart(files: FileSettings, failure?: StorageError):
   }
   const ledger = new Ledger(persists(files) ? data : undefined);
   // The way back still leads to the same server, unless the loaded files name another.
-  const { dialect, loadedVersion } = earlier.contents;
-  ledger.contents = { ...ledger.contents, dialect, loadedVersion };
+  const { dialect, loadedVersion, syncsEachWrite } = earlier.contents;
+  ledger.contents = { ...ledger.contents, dialect, loadedVersion, syncsEachWrite };
   return { survey, ledger, loads: true, source: decision.source && survey.found[decision.source] };
 }
 

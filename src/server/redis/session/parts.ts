@@ -1,5 +1,6 @@
 /** The dependencies of a node's Redis port. */
 
+import type { Cancel } from "#base/clock.ts";
 import type { Logger } from "#base/logging/log.ts";
 import type { Budgets } from "#base/memory/budgets.ts";
 import type { ProcessClock } from "#base/scheduling/process-clock.ts";
@@ -67,6 +68,8 @@ export interface LeaderCommandParts {
   readonly clientLimits: { connectionsMax: number; idleSeconds: number };
   readonly budgets: Budgets;
   readonly durable: boolean;
+  /** Set if this node began alone, when it may reply to a write before it has synced that write. */
+  readonly syncs?: LocalSyncs | undefined;
   /** The fields of INFO that describe Redis's files, if the node writes those. */
   readonly persistence?: (() => Readonly<Record<string, string | number>>) | undefined;
   /** Called after FLUSHALL. Outside MULTI, the reply waits for it. */
@@ -87,4 +90,15 @@ export interface RedisParts extends LeaderCommandParts {
   readonly configuration?: (() => Configuration | undefined) | undefined;
   /** Called with the size of each chunk of input, and of each large reply. */
   madeGarbage(bytes: number): void;
+}
+
+export interface LocalSyncs {
+  /** The sequence number of the last write that was stored. */
+  readonly sequence: number;
+  /** Whether the stored writes up to this one are durable. */
+  has(sequence: number): boolean;
+  /** Begins to sync them without waiting for the next second. */
+  request(): void;
+  /** Calls back whenever the answer of `has` may have changed. */
+  watch(changed: () => void): Cancel;
 }

@@ -4,11 +4,13 @@ import { cpSync, existsSync, rmSync, statfsSync, statSync, writeFileSync } from 
 import { join } from "node:path";
 import { succeeds } from "#base/attempt.ts";
 import { type GroupChange, levelChange, StorageError } from "#core/contracts/interfaces/storage.ts";
+import type { DeferredSyncs } from "#core/storage/deferral.ts";
 import { mountSmallDisk, type SmallDisk } from "../../../support/faults/small-disk.ts";
 import { has } from "../../../support/runner/needs.ts";
 import { temporaryDirectories } from "../../../support/runner/temporary-directory.ts";
 import { waitUntil } from "../../../support/runner/wait-until.ts";
-import { compact, keptIn, open, openModeled, refusalOf } from "./node-files.ts";
+import { SyncThread } from "./emulated-disk/sync-thread.ts";
+import { compact, copyTo, keptIn, open, openModeled, refusalOf } from "./node-files.ts";
 import { SnapshotNode } from "./snapshot-node.ts";
 import { changeOf, entriesOf, keptBy } from "./storage-model.ts";
 
@@ -48,6 +50,32 @@ describe.if(has("root", disk !== undefined))("on a real disk that is full", () =
     makeRoom();
     commit(...second);
     expect(keptBy(storage.load())).toEqual(model.kept());
+    storage.close();
+    expect(keptIn(directory)).toEqual(model.kept());
+    rmSync(directory, { recursive: true });
+  });
+
+  test.each([
+    ["the log", 1_000_000],
+    ["a checkpoint", 20_000],
+  ])("with deferred syncs, nothing is lost if %s lacks room", (_, spanBytesMax) => {
+    using thread = new SyncThread();
+    const directory = join(root, "deferred");
+    const { storage, model, commit } = openModeled(directory, { spanBytesMax });
+    (storage.deferred as DeferredSyncs).isOn = true;
+    let count = 0;
+    const write = () => {
+      commit(changeOf(entriesOf(`k${count}-`, 20), count));
+      count += 1;
+      thread.runAll();
+    };
+    while (count < 40) write();
+    const makeRoom = fillDisk(root);
+    while (succeeds(write));
+    expect(refusalOf(write)).toContain("free some space");
+    expect(keptIn(copyTo(newDirectory(), directory))).toEqual(model.kept());
+    makeRoom();
+    write();
     storage.close();
     expect(keptIn(directory)).toEqual(model.kept());
     rmSync(directory, { recursive: true });

@@ -7,6 +7,7 @@ import type { Entry } from "#core/entries/formats/entry.ts";
 import { PackedEntry } from "#core/entries/formats/packed-entry.ts";
 import { CommitLog } from "#core/storage/commit-log.ts";
 import { openDatabase } from "#core/storage/database.ts";
+import { NO_DEFERRAL } from "#core/storage/deferral.ts";
 import { openSqliteStorage } from "#core/storage/sqlite.ts";
 import { Tables } from "#core/storage/tables.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../../support/runner/temporary-directory.ts";
@@ -81,7 +82,7 @@ test("the log that a crash of 0.1 or 0.2 left is replayed, and the file keeps it
   before.commit([changeOf([stored])]);
   before.close();
   const [side] = query(directory, "SELECT side FROM sides") as [number];
-  const log = new CommitLog(databaseIn(directory), 7);
+  const log = new CommitLog(databaseIn(directory), 7, NO_DEFERRAL);
   {
     using database = openDatabase(databaseIn(directory));
     new Tables(database).log = { ...log.start, number: 1 };

@@ -112,6 +112,7 @@ function sectionsOf({ server, token, database }: NodeSession): Readonly<Record<s
       async_loading: Number(status.rebuilding ?? false),
       rdb_bgsave_in_progress: 0,
       aof_rewrite_in_progress: 0,
+      ...(status.durable && { kvnode_appendfsync: "always" }),
       ...server.persistence?.(),
       ...(status.storageFailed !== undefined && {
         aof_last_write_status: status.storageFailed ? "err" : "ok",
