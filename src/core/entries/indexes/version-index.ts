@@ -20,6 +20,8 @@ const FIRST_BLOCK = 16;
 const JOINED = 448;
 /** A block checks whether it can merge after this many removals. */
 const JOIN_EVERY = 16;
+/** Batches make a guess of a position miss by far, so a binary search follows this many steps. */
+const SCANNED_MAX = 8;
 export const NUMBER_MAX = 2 ** 31 - 1;
 const WORD = 2 ** 32;
 
@@ -347,14 +349,11 @@ function placeOf(block: Block | undefined, low: number, number: number): number 
   }
   const share = (low - first) / ((lows[count - 1] as number) - first + 1);
   let place = Math.max(0, Math.min(count - 1, Math.floor(share * count)));
-  while (place < count - 1 && (lows[place + 1] as number) <= low) {
-    place += 1;
+  for (let left = SCANNED_MAX; left > 0 && place >= 0 && place < count; left--) {
+    if (lows[place] === low && block.numbers[place] === number) return place;
+    place += isAbove(block, place, low, number) ? -1 : 1;
   }
-  while (place >= 0 && (lows[place] as number) > low) {
-    place -= 1;
-  }
-  while (place >= 0 && block.lows[place] === low && block.numbers[place] !== number) {
-    place -= 1;
-  }
-  return place >= 0 && block.lows[place] === low ? place : -1;
+  // A hole of the same pair can only precede it.
+  place = firstAbove(block, low, number) - 1;
+  return place >= 0 && lows[place] === low && block.numbers[place] === number ? place : -1;
 }

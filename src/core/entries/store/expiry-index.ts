@@ -2,13 +2,16 @@
  * The records that have a TTL, ordered by expiry time, so that the leader finds the expired ones
  * without scanning the store.
  *
- * It is a binary min-heap in chunked arrays, with each record's position stored by record number.
+ * It is a min-heap in chunked arrays, with each record's position stored by record number.
  * Adding and removing cost O(log n) and about 16 bytes per record, however the expiry times are
  * distributed and however long the node has been running.
  */
 import { DeadlineHeap } from "#base/deadline-heap.ts";
 import type { ImageReader, ImageWriter } from "../formats/image.ts";
 import { ChunkedArray } from "./chunked-array.ts";
+
+/** Each level that a record moves misses the CPU cache, and four children halve the levels. */
+const CHILDREN = 4;
 
 export class ExpiryIndex {
   /** The heap: expiry times in ms by the group clock, and the record number at each position. */
@@ -105,8 +108,7 @@ export class ExpiryIndex {
     for (let next = candidates.pop(); next && expired.length < limit; next = candidates.pop()) {
       const { index, position } = next;
       expired.push(index.#records.get(position));
-      consider(index, 2 * position + 1);
-      consider(index, 2 * position + 2);
+      for (let child = 1; child <= CHILDREN; child++) consider(index, CHILDREN * position + child);
     }
     return expired;
   }
@@ -114,7 +116,7 @@ export class ExpiryIndex {
   #siftUp(from: number, record: number, expiresAtMs: number): void {
     let hole = from;
     while (hole > 0) {
-      const parent = (hole - 1) >> 1;
+      const parent = ((hole - 1) / CHILDREN) | 0;
       if (this.#timeAt(parent) <= expiresAtMs) {
         break;
       }
@@ -126,14 +128,18 @@ export class ExpiryIndex {
 
   #siftDown(from: number, record: number, expiresAtMs: number): void {
     let hole = from;
-    for (let left = 2 * hole + 1; left < this.#size; left = 2 * hole + 1) {
-      const isRightEarlier = left + 1 < this.#size && this.#timeAt(left + 1) < this.#timeAt(left);
-      const child = isRightEarlier ? left + 1 : left;
-      if (this.#timeAt(child) >= expiresAtMs) {
-        break;
+    for (let first = CHILDREN * hole + 1; first < this.#size; first = CHILDREN * hole + 1) {
+      let earliest = hole;
+      let earliestMs = expiresAtMs;
+      for (let child = first; child < Math.min(first + CHILDREN, this.#size); child++) {
+        const childMs = this.#timeAt(child);
+        if (childMs >= earliestMs) continue;
+        earliest = child;
+        earliestMs = childMs;
       }
-      this.#place(hole, this.#records.get(child), this.#timeAt(child));
-      hole = child;
+      if (earliest === hole) break;
+      this.#place(hole, this.#records.get(earliest), earliestMs);
+      hole = earliest;
     }
     this.#place(hole, record, expiresAtMs);
   }
