@@ -76,6 +76,7 @@ export const LISTED = {
     // These search random seeds for each injected bug that has no schedule.
     "simulation/transactions/injected-bugs.test.ts",
     // Long simulations, and searches over many states of a group.
+    "simulation/full-cache.test.ts",
     "simulation/simulator.test.ts",
     "simulation/weeks.test.ts",
     "unit/tools/cli/status-recovery.test.ts",

@@ -19,6 +19,8 @@ import type { World } from "./world/world.ts";
 const EXCESS = [-1, -1, 0.1, 0.1, 2, 5];
 const CHANGES_PER_SECOND = 6;
 const WRITES_PER_SECOND = 40;
+/** The clock hand needs a cache that is large enough for several keys to be equally idle. */
+const PAGES = { all: 500, perWrite: 6 };
 /** Longer than all outages of a run, so that only an eviction can remove such a key. */
 const TTL_MS = 48 * 3_600_000;
 
@@ -95,26 +97,27 @@ export class FullMemory {
     const database = this.#count % 2 === 0 || this.#hasCache ? 0 : CACHE_DATABASE;
     const key = storedKey(database, `session${this.#count++}`);
     const persists = chance(this.#random, 0.5);
-    this.#send({ do: "put", key, value: "1", ttlMs: TTL_MS }, () => {
-      if (persists) this.#send({ do: "renew", key, ttlMs: null }, () => this.#persisted.push(key));
-      else if (this.#hasCache) this.#persisted.push(key);
+    this.#send([{ do: "put", key, value: "1", ttlMs: TTL_MS }], () => {
+      const keep = () => void this.#persisted.push(key);
+      if (persists) this.#send([{ do: "renew", key, ttlMs: null }], keep);
+      else if (this.#hasCache) keep();
     });
   }
 
   /** The reads make the nodes exchange the marks of keys. */
   #useCache(): void {
-    const anyKey = () => storedKey(CACHE_DATABASE, `page${between(this.#random, 0, 30)}`);
-    this.#send({ do: "put", key: anyKey(), value: "1" }, () => {});
+    const anyKey = () => storedKey(CACHE_DATABASE, `page${between(this.#random, 1, PAGES.all)}`);
+    const keys = new Set(Array.from({ length: PAGES.perWrite }, anyKey));
+    this.#send(Array.from(keys, (key) => ({ do: "put", key, value: "1" })));
     pick(this.#random, this.#world.machines).process?.node.group.reads.peek(anyKey());
   }
 
-  #send(operation: Operation, acknowledged: () => void): void {
+  #send(operations: Operation[], acknowledged = () => {}): void {
     const world = this.#world;
     callNode(world, {
       slot: world.leader?.slot ?? 0,
       latency: this.#random.next(),
-      perform: (process) =>
-        world.serviceOf(process).execute({ conditions: [], operations: [operation] }),
+      perform: (process) => world.serviceOf(process).execute({ conditions: [], operations }),
       ended: (end) => typeof end === "object" && "answer" in end && acknowledged(),
     });
   }

@@ -50,7 +50,8 @@ export class IndexedStore {
 
   get bytes(): number {
     const indexBytes = INDEX_BYTES * this.store.size + EXPIRY_INDEX_BYTES * this.live.expiring;
-    return this.store.liveBytes + indexBytes + MEMBER_INDEX_BYTES * this.collections.members;
+    const { liveBytes, hintBytes } = this.store;
+    return liveBytes + hintBytes + indexBytes + MEMBER_INDEX_BYTES * this.collections.members;
   }
 
   get tombstoneBytes(): number {

@@ -161,6 +161,11 @@ export class Replica {
     if (scope !== undefined) this.usage?.track(scope, onUnsent);
   }
 
+  /** Makes the removal of keys faster, for some memory; see BlockHints. */
+  useHints(uses: boolean): void {
+    this.#data.store.useHints(uses);
+  }
+
   get hasExpiringFields(): boolean {
     return this.#data.live.fieldExpiries.size > 0;
   }
@@ -435,7 +440,7 @@ export class Replica {
    */
   dropTombstones(upTo: number, raisesHorizon = false, limit = DROPPED_AT_ONCE): string[] {
     const { records, tombstones } = this.#data;
-    const dropped: string[] = [];
+    const dropped: Entry[] = [];
     let last = 0;
     for (const number of tombstones.above(0)) {
       madeProgress();
@@ -443,18 +448,19 @@ export class Replica {
         break;
       }
       const tombstone = records.entry(number);
-      dropped.push(tombstone.key);
+      dropped.push(tombstone);
       last = tombstone.sequence;
       if (this.removals.add(tombstone)) this.#data.recent?.onDropped?.(tombstone);
     }
-    for (const key of dropped) {
+    this.prefetch(dropped);
+    for (const { key } of dropped) {
       madeProgress();
       this.forget(key);
     }
     if (raisesHorizon) {
       this.raiseHorizon(last);
     }
-    return dropped;
+    return dropped.map(({ key }) => key);
   }
 
   /** Hashes all live entries, in short steps. The result is as of the last step. */

@@ -93,6 +93,21 @@ test("LRU that is turned on later spares the keys that were read since then", as
   expect(await node.ask("DBSIZE")).toBeWithin(120, 128);
 });
 
+test("the hints of the key index count as memory while any policy evicts", async () => {
+  await using node = await start();
+  await node.fill("page", 100);
+  const plainBytes = await node.info("used_memory");
+  const addedBy = async (policy: string) => {
+    await node.set(`maxmemory-policy ${policy}`);
+    await node.fill("page", 1);
+    return (await node.info("used_memory")) - plainBytes;
+  };
+  for (const policy of ["allkeys-lfu", "volatile-random", "volatile-ttl"]) {
+    expect(await addedBy(policy)).toBeWithin(200, 220);
+    expect(await addedBy("noeviction")).toBe(0);
+  }
+});
+
 test("collections, whose memory is freed later, are not evicted beyond the excess", async () => {
   await using node = await start();
   const members = times(100, (at) => `${at}`.padEnd(100, "x"));

@@ -41,6 +41,7 @@ export class GroupCache implements Evictor {
     const { replica, leader, options, assigned } = this.#state;
     const { memory } = options;
     replica.trackUsage(memory.evictsByUse ? memory.scope : undefined, this.#sendSoon);
+    replica.useHints(memory.eviction !== "none");
     if (leader !== undefined) this.#filled = replica.usage;
     const leadership = this.#state.follower.leadership;
     if (leadership && assigned && memory.isCache) memory.evictors.add(this);

@@ -17,6 +17,11 @@ import type { SendingParts } from "./sender.ts";
 
 /** Another partition evicts instead of this one if it has this many times as many keys. */
 const LARGER_FACTOR = 1.25;
+/**
+ * Only a heartbeat releases tombstones, so one is sent after this many evictions. Otherwise the
+ * tombstones would take a cache further above its limit the faster it is written.
+ */
+const EVICTIONS_PER_HEARTBEAT = 1_024;
 
 /** A follower that has reported its memory on the current connection. */
 interface Reporter {
@@ -43,6 +48,7 @@ export class GroupMemory implements MemoryPressure {
   /** Whether a follower's memory makes the engine refuse or evict. */
   #followerTight = false;
   #evictor: Evictor | undefined;
+  #evictionsLeft = EVICTIONS_PER_HEARTBEAT;
 
   constructor(parts: SendingParts) {
     this.#parts = parts;
@@ -118,6 +124,10 @@ export class GroupMemory implements MemoryPressure {
 
   evicted(keys: number): void {
     this.#own.evictedKeys += keys;
+    this.#evictionsLeft -= keys;
+    if (this.#evictionsLeft > 0) return;
+    this.#evictionsLeft = EVICTIONS_PER_HEARTBEAT;
+    this.#parts.sender.requestHeartbeat();
   }
 
   expired(keys: number): void {

@@ -102,6 +102,29 @@ describe("a group", () => {
     expect(await leftAfterScan(group, group.follower(0))).toBe(40);
   });
 
+  test("keeps few tombstones and all hot keys, however fast small keys arrive", async () => {
+    const group = await groupOf({ ...CACHE, maxMemoryBytes: limitFor(200_000) });
+    const { service, node } = group.leader;
+    const keys = [...hot, ...names("page", 6_000)];
+    const puts = keys.map((key) => ({ do: "put", key, value: "1" }) as const);
+    let mostTombstones = 0;
+    for (let at = 0; at < puts.length; at += 200) {
+      const operations = puts.slice(at, at + 200);
+      await group.outcome(service.execute({ conditions: [], operations }));
+      for (const key of hot) node.group.reads.read(key);
+      mostTombstones = Math.max(mostTombstones, node.group.replica.tombstones);
+    }
+    expect(mostTombstones).toBeLessThan(2_500);
+    await pause(group, 1_000);
+    const keysAt = ({ node }: Member) =>
+      Array.from(
+        node.group.replica.walk({ prefix: storedKey(1, ""), after: null }),
+        (it) => it.key,
+      );
+    expect(keysAt(group.leader)).toContainValues(hot);
+    expect(keysAt(group.follower(1))).toEqual(keysAt(group.leader));
+  });
+
   test("loses no job to a new leader that lacks EVICTION_DATABASES", async () => {
     const group = await groupOf(CONFINED, CACHE, CONFINED);
     const jobs = names("job", 50, 0);

@@ -15,13 +15,17 @@ function replicaWith(count: number, name = (at: number) => `k${at}`) {
   return { replica, keys };
 }
 
+function leastUsed(replica: Replica): string[] {
+  return Array.from(replica.evictable(SCOPE).leastUsed(0, 256), ({ key }) => key);
+}
+
 test("a key keeps its mark when compaction gives it another number", () => {
   const { replica, keys } = replicaWith(5_000);
   const [hot, cold] = [keys.slice(-100, -50), keys.slice(-50)];
   for (const key of [...hot, ...keys.slice(0, -100), ...hot, ...hot]) replica.usage?.read(key);
   for (const key of keys.slice(0, -100)) replica.forget(key);
   for (const _ of replica.compacting());
-  const order = [...replica.evictable(SCOPE).leastUsed(0, 100)];
+  const order = leastUsed(replica);
   expect(order.slice(0, 50).sort()).toEqual(cold.sort());
 });
 
@@ -36,7 +40,7 @@ test.each([
     replica.flush();
     for (let back = 0; back < reads; back++) replica.usage?.read(`new${at - back}`);
   }
-  const [victim] = replica.evictable(SCOPE).leastUsed(0, 256);
+  const [victim] = leastUsed(replica);
   expect(victim).toStartWith(first);
 });
 
@@ -53,5 +57,5 @@ test.each([
 
 test("internal keys are never evictable", () => {
   const { replica } = replicaWith(3, (at) => ["\0kvnode\0x", "a", "\0"][at] as string);
-  expect([...replica.evictable(SCOPE).leastUsed(0, 9)].sort()).toEqual(["\0", "a"]);
+  expect(leastUsed(replica).sort()).toEqual(["\0", "a"]);
 });

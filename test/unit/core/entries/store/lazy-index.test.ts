@@ -27,6 +27,7 @@ test("a read finds every record in order, after additions, removals and renumber
   const { index, keys } = createIndex();
   for (const steps of [1, 10, 1_000, 30_000, 3, 30_000]) {
     for (let step = 0; step < steps; step++) {
+      index.useHints(step % 10_000 < 7_000);
       const [number, other] = [1 + randomBelow(random, 9_000), 1 + randomBelow(random, 9_000)];
       const key = keys.get(number);
       if (key === undefined) {
@@ -78,6 +79,7 @@ test("gathered changes give the same order, ranks and weights", () => {
     const [first, length] = [1 + randomBelow(random, 6_000), randomBelow(random, 4_000)];
     const [removedShare, spread] = [(round % 4) / 3, round % 3 === 0 ? 1 : 0.001];
     const low = random.next();
+    index.useHints(round % 10 > 2);
     index.gather();
     for (let step = 0; step < length; step++) {
       const number = first + (round % 8 < 4 ? step : randomBelow(random, length));
@@ -104,4 +106,25 @@ test("removing neighbors in order takes one search", () => {
   counts.comparisons = 0;
   for (let number = 100; number < 200; number++) index.remove(number);
   expect(counts.comparisons).toBeLessThan(20);
+});
+
+test("with hints, few removals need a search while blocks are split and merged", () => {
+  const random = createSeededRandom(3);
+  const { index: first, keys, counts } = createIndex();
+  first.useHints(true);
+  const index = first.emptied();
+  let searches = 0;
+  for (let step = 0; step < 15_000; step++) {
+    const number = 1 + (step % 5_000);
+    counts.comparisons = 0;
+    if (keys.has(number)) index.remove(number);
+    searches += Math.sign(counts.comparisons);
+    // The range of the keys moves, which empties the first blocks.
+    keys.set(number, step / 5_000 + random.next());
+    index.add(number);
+    index.ordered();
+  }
+  expect(searches).toBeLessThan(200);
+  const found = Array.from({ length: index.size }, (_, rank) => index.ordered().at(rank));
+  expect(found).toEqual([...keys].sort((a, b) => a[1] - b[1]).map(([number]) => number));
 });
