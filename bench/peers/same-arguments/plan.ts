@@ -60,7 +60,7 @@ export const LOADS = {
     hasReader: true,
   },
   writes: { title: "SET", configurations: STORES, point: MANY },
-  reads: { title: "GET", configurations: STORES, point: { ...MANY, workload: "reads" } },
+  reads: { title: "GET", configurations: ["default"], point: { ...MANY, workload: "reads" } },
   pipelines: {
     title: "pipelines of 16 SET",
     configurations: STORES,
@@ -70,7 +70,7 @@ export const LOADS = {
     title: "new values of 4 KB",
     configurations: STORES,
     point: { ...MANY, valueBytes: 4_096 },
-    newKeys: 6_000,
+    newKeys: 10_000,
   },
   "100kb": {
     title: "new values of 100 KB",
