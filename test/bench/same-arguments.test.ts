@@ -38,7 +38,7 @@ test.if(hasSlowDisk).each([
   expect(disk.delayed()).toEqual({ mainThread: 0, otherThreads: 0, syncedWrites: 0, [kind]: 1 });
 });
 
-test("rates are compared within a round, costs in total, and memory by its peak", () => {
+test("rates and costs are compared in total, and memory by its peak", () => {
   const at = { configuration: "default", disk: "slow", scenario: "SET" } as const;
   const roundsOf = (system: string, ...all: Values[]): Round[] =>
     all.map((values, index) => ({ ...at, system, round: index + 1, values }));
@@ -52,9 +52,9 @@ test("rates are compared within a round, costs in total, and memory by its peak"
     ),
   ]);
   expect(tables.flatMap(({ rows }) => rows.map((row) => row.slice(2).join(" | ")))).toEqual([
-    "200 † | 80 | 0.3 (0.1–0.5)",
-    "2 | 8 | 4",
-    "10 | 50 | 5",
+    "150 † | 33.3 | 0.22 (0.1–0.5)",
+    "2 | 8 | 4 (2–10)",
+    "10 | 50 | 5 (3–5)",
   ]);
 });
 

@@ -98,7 +98,9 @@ test.if(canRun)(
     const status = await run("docker", "exec", container, "cat", "/proc/1/status");
     const peakMib = Math.round(fieldOf(status, "VmHWM") / 1024);
     const keys = await ask(port, "DBSIZE");
-    console.log(`${writes} writes in ${SECONDS} s, ${keys} keys, and a peak of ${peakMib} MiB`);
+    process.stderr.write(
+      `${writes} writes in ${SECONDS} s, ${keys} keys, and a peak of ${peakMib} MiB\n`,
+    );
   },
   1_000 * SECONDS + 15 * MINUTES,
 );

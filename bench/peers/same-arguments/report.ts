@@ -11,11 +11,11 @@ import { KVNODE, OTHER, REDIS } from "./server.ts";
 
 export const MIB = 2 ** 20;
 
-/** Costs are totals, because a median would leave out checkpoints and garbage collections. */
+/** Rates and costs are totals, because a median would leave out the rounds with a checkpoint. */
 const MEASURES = {
   perSecond: {
     title: "Requests per second († the driver is near its limit, and the server is not)",
-    by: "median",
+    by: "rate",
   },
   p50Ms: { title: "Median latency in ms", by: "median" },
   p99Ms: { title: "p99 latency in ms", by: "median" },
@@ -86,19 +86,20 @@ function toRow(measure: Measure, rounds: readonly Round[]) {
   const figure = (system: string) => {
     const values = valuesOf(system);
     if (values.length === 0) return undefined;
-    if (by !== "total") return { median, max }[by](values);
+    if (by === "median" || by === "max") return { median, max }[by](values);
     const weights = valuesOf(system, "operations");
-    return sum(values.map((value, round) => value * (weights[round] ?? 0))) / sum(weights);
+    const meanOf = (costs: number[]) =>
+      sum(costs.map((cost, round) => cost * (weights[round] ?? 0))) / sum(weights);
+    return by === "rate" ? 1 / meanOf(values.map((rate) => 1 / rate)) : meanOf(values);
   };
   /** The ratio, and its range over the rounds. */
   const ratio = (system: string, baseline: string) => {
     const divide = (own = Number.NaN, other = Number.NaN) => own / other;
     const others = valuesOf(baseline);
-    const ratios =
-      by === "median"
-        ? valuesOf(system).map((value, round) => divide(value, others[round]))
-        : [divide(figure(system), figure(baseline))];
-    return spreadOf(ratios.filter(Number.isFinite));
+    const ratios = valuesOf(system).map((value, round) => divide(value, others[round]));
+    const [, ...range] = spreadOf(ratios.filter(Number.isFinite)) ?? [];
+    const overall = divide(figure(system), figure(baseline));
+    return Number.isFinite(overall) ? ([overall, ...range] as const) : undefined;
   };
   const isDriverBusy = (system: string) =>
     measure === "perSecond" &&
@@ -153,7 +154,7 @@ function plotRates(all: readonly Row[], systems: readonly string[]): Plot | unde
       return { name, cells: ratios.map((each) => each && { value: each[0] }) };
     });
   if (rows.length === 0 || panels.length === 0) return undefined;
-  return { ...ratioPlot(rows.map(labelOf), panels), name: "same-arguments" };
+  return { ...ratioPlot(rows.map(labelOf), panels, "Totals"), name: "same-arguments" };
 }
 
 /** Shows each scenario in its first setup, because all of them would not fit. */

@@ -49,9 +49,8 @@ export async function compareSameArguments(session: Session, options: PeersOptio
         start: (program, files) => startServer(session, program, { ...setup, args, files }),
         record(at, values) {
           measured.push({ ...setup, ...at, values });
-          console.error(
-            `${name}, round ${at.round}: ${at.system}, ${at.scenario} (${Math.round(process.uptime())} s)`,
-          );
+          const elapsed = `${Math.round(process.uptime())} s`;
+          console.error(`${name}, round ${at.round}: ${at.system}, ${at.scenario} (${elapsed})`);
         },
       });
     } catch (error) {
