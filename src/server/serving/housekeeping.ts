@@ -42,6 +42,7 @@ export class Housekeeping {
   readonly #running = new Map<Task, Generator<undefined>>();
   #dataBytes = 0;
   #garbageBytes = 0;
+  #checksWithoutTraffic = 0;
   #diskChecksToSkip = 0;
   #verificationsToSkip = 0;
   #lacksRoom = false;
@@ -70,6 +71,10 @@ export class Housekeeping {
     const change = dataBytes - this.#dataBytes;
     const isSettled = Math.abs(change) <= Math.max(SETTLED_MIN_BYTES, SETTLED_SHARE * dataBytes);
     const hasTraffic = garbage.totalBytes - this.#garbageBytes >= QUIET_GARBAGE_BYTES;
+    this.#checksWithoutTraffic = hasTraffic ? 0 : this.#checksWithoutTraffic + 1;
+    // The first of them starts the disk pass that empties the log, which leaves more garbage. This
+    // comes before the next pass starts, because even one without work has to wait for its step.
+    const isQuiet = this.#checksWithoutTraffic > 1 && !this.#running.has("disk");
     this.#dataBytes = dataBytes;
     this.#garbageBytes = garbage.totalBytes;
     const reading = { dataBytes, residentBytes: residentBytes() };
@@ -81,7 +86,7 @@ export class Housekeeping {
     if (this.#diskChecksToSkip <= 0) {
       this.#start("disk", this.#compactDisk(isSettled ? dataBytes : undefined));
     }
-    this.#start("memory", this.#compactMemory(hasTraffic));
+    this.#start("memory", this.#compactMemory(isQuiet));
   }
 
   #checkpoint(step: Step): boolean {
@@ -112,7 +117,7 @@ export class Housekeeping {
     }
   }
 
-  *#compactMemory(hasTraffic: boolean): Generator<undefined> {
+  *#compactMemory(isQuiet: boolean): Generator<undefined> {
     const { node } = this.#parts;
     for (const { replica } of node.groups.values()) {
       yield* replica.compacting();
@@ -121,7 +126,7 @@ export class Housekeeping {
     this.#unused.check({
       dataBytes: node.memory.dataBytes,
       residentBytes: residentBytes(),
-      isQuiet: !hasTraffic && !this.#running.has("disk"),
+      isQuiet,
     });
   }
 
