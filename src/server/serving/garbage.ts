@@ -7,6 +7,9 @@ import { observeWorkMemory, useMemoryCheck } from "#base/progress.ts";
 import { systemClock } from "#base/scheduling/system-clock.ts";
 import type { Node } from "#core/replication/node/node.ts";
 
+/** Every limit allows for requests of this share of it; see base/memory/shares.ts. */
+const USUAL_REQUESTS_SHARE = 1 / 4;
+
 export function createGarbage(limitBytes: number): YoungGarbage {
   const garbage = new YoungGarbage(systemClock);
   garbage.limit = new ResidentLimit({ limitBytes });
@@ -30,9 +33,11 @@ export function followDataLimit(garbage: YoungGarbage, node: Node, budgets: Budg
   });
   garbage.limit = new ResidentLimit({
     get limitBytes() {
-      let bytes = Math.max(memory.limitBytes, memory.usedBytes) + workBytes;
-      for (const { usedBytes } of all) bytes += usedBytes;
-      return Math.min(memory.processLimitBytes, bytes + (node.group.leader?.pendingBytes ?? 0));
+      const bytes = Math.max(memory.limitBytes, memory.usedBytes);
+      let requestBytes = node.group.leader?.pendingBytes ?? 0;
+      for (const { usedBytes } of all) requestBytes += usedBytes;
+      const excessBytes = Math.max(0, requestBytes - USUAL_REQUESTS_SHARE * bytes);
+      return Math.min(memory.processLimitBytes, bytes + excessBytes + workBytes);
     },
   });
 }

@@ -7,7 +7,7 @@ import { MemoryCluster } from "../../../support/in-process/memory-cluster.ts";
 
 const TIB = 1024 ** 4;
 
-test("garbage is collected at the data's limit, plus the requests in progress", async () => {
+test("garbage is collected at the data's limit, plus unusually large requests", async () => {
   const group = new MemoryCluster({ followers: 0, writeQuorum: 0 });
   Object.assign(group.leader.settings, { maxMemoryBytes: TIB, dataMemoryBytes: 2 ** 27 });
   await group.start();
@@ -33,5 +33,10 @@ test("garbage is collected at the data's limit, plus the requests in progress", 
   expect(await collectsAfter(finishWork)).toBeTrue();
   expect(await collectsAfter(() => (budgets.commands.usedBytes = TIB))).toBeFalse();
   expect(await collectsAfter(() => (budgets.commands.usedBytes = 0))).toBeTrue();
+  const holdUsualRequests = () => {
+    node.memory.setLimit(0.75 * process.memoryUsage.rss());
+    budgets.commands.usedBytes = node.memory.limitBytes / 4;
+  };
+  expect(await collectsAfter(holdUsualRequests)).toBeTrue();
   expect(await collectsAfter(() => node.memory.setLimit(TIB))).toBeFalse();
 });
