@@ -8,7 +8,7 @@ import type { Cancel } from "#base/clock.ts";
 import { INJECTED_BUG } from "../contracts/injected-bug.ts";
 import { idOfMember, isMemberKey } from "../entries/collections/member-entry.ts";
 import type { Write } from "../entries/formats/entry.ts";
-import { STEP_ENTRIES } from "../entries/quota.ts";
+import { STEADY_GAIN, STEP_ENTRIES } from "../entries/quota.ts";
 import type { BatchParts } from "./batch.ts";
 import { RecordExpiry } from "./once/record-expiry.ts";
 import { PacedWrites } from "./paced-writes.ts";
@@ -39,6 +39,7 @@ export class Expiry {
     this.#records = new RecordExpiry(parts);
     this.#submit = submit;
     this.#writes = new PacedWrites(parts.leader, {
+      gain: STEADY_GAIN,
       portion: (limit) =>
         this.#deleteRecords(limit) + this.#deleteKeys(limit) + this.#deleteFields(limit),
     });

@@ -17,6 +17,8 @@ export interface PacedWork {
   portion(limit: number, isOwed: boolean): number;
   /** How many values clients have stored that count toward the quota. By default, all. */
   stored?(): number;
+  /** How many entries the work owes for each of those values while it is behind. */
+  readonly gain?: number;
 }
 
 export class PacedWrites {
@@ -24,7 +26,7 @@ export class PacedWrites {
   readonly #leader: Proposer;
   readonly #work: PacedWork;
   readonly #chore: Chore;
-  readonly #quota = new Quota();
+  readonly #quota: Quota;
   /** The entries beyond the quota that may be uncommitted, and the newest write among them. */
   #uncommitted = 0;
   #newest = 0;
@@ -32,6 +34,7 @@ export class PacedWrites {
   constructor(leader: Proposer, work: PacedWork) {
     this.#leader = leader;
     this.#work = work;
+    this.#quota = new Quota(work.gain);
     this.#chore = leader.pacer.chore(this, "gaining", (step) => this.#step(step));
   }
 

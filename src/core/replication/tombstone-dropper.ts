@@ -1,7 +1,7 @@
 /** Drops the tombstones that a heartbeat allows, in the steps of the pacer. */
 import { pushAll } from "#base/arrays.ts";
 import type { Step } from "#base/chores.ts";
-import { portionOf, Quota } from "../entries/quota.ts";
+import { portionOf, Quota, STEADY_GAIN } from "../entries/quota.ts";
 import { DROPPED_AT_ONCE, type Replica } from "../entries/replica.ts";
 import { assertRule } from "./assert-rule.ts";
 
@@ -12,7 +12,7 @@ export interface Allowance {
 }
 
 export class TombstoneDropper {
-  readonly #quota = new Quota();
+  readonly #quota = new Quota(STEADY_GAIN);
   #allowance: Allowance | undefined;
 
   /** Whether `drop` may have work left. */

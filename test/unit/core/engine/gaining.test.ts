@@ -18,6 +18,8 @@ import { unpackedSet, ViewLeader } from "./view-leader.ts";
 const WRITES_PER_STEP = 500;
 /** Work that has caught up owes nothing, so it catches up in every second step. */
 const STEPS = [0, 1, 2, 3];
+/** With a gain of a quarter, it takes four steps to make up for one that owed nothing. */
+const STEADY_STEPS = Array.from({ length: 10 }, (_, step) => step);
 
 function hurried<L extends ManualLeader>(leader: L): L {
   leader.hasShortSteps = true;
@@ -30,7 +32,7 @@ function keysOf(step: number, count = WRITES_PER_STEP): string[] {
 
 test("expiry gains on a steady writer", () => {
   const leader = hurried(new ManualLeader());
-  for (const step of STEPS) {
+  for (const step of STEADY_STEPS) {
     const expiresAtMs = ++leader.nowMs;
     for (const key of keysOf(step)) leader.propose([{ key, value: "1", expiresAtMs }], undefined);
     leader.commit();
@@ -40,12 +42,35 @@ test("expiry gains on a steady writer", () => {
   expect(leader.replica.keys).toBe(0);
 });
 
+test("expiry and the purge do little more in a step than clients have written", () => {
+  const leader = hurried(new ManualLeader());
+  const { replica } = leader;
+  const dropper = new TombstoneDropper();
+  const expiresAtMs = ++leader.nowMs;
+  for (const key of keysOf(-1, 2_000)) {
+    leader.propose([{ key, value: "1", expiresAtMs }], undefined);
+    leader.propose([{ key: `deleted ${key}`, value: undefined }], undefined);
+  }
+  leader.nowMs++;
+  dropper.allow({ stableWatermark: leader.sequence });
+  const takeStep = () => {
+    leader.commit();
+    const { keys } = replica;
+    leader.tick();
+    const dropped = dropper.drop(replica, replica.newest, { over: true }).length;
+    return { expired: keys - replica.keys, dropped };
+  };
+  takeStep();
+  for (const key of keysOf(0, 400)) leader.propose([{ key, value: "1" }], undefined);
+  expect(takeStep()).toEqual({ expired: 500, dropped: 500 });
+});
+
 test.each([
   ["request", recordKeyOf],
   ["slot", (slot: string) => slotKeyOf({ slot })],
 ])("expiry of %s records gains on a steady writer", (_, keyOf) => {
   const leader = hurried(new ManualLeader());
-  for (const step of STEPS) {
+  for (const step of STEADY_STEPS) {
     const expiresAtMs = leader.nowMs + REMEMBERED_MS;
     const records = keysOf(step).map((id) => ({ key: keyOf(id), value: "1 ", expiresAtMs }));
     leader.propose(records, undefined);
@@ -154,7 +179,7 @@ test("the check of all collections gains on a steady writer that creates them", 
 test("the purge of tombstones gains on a steady writer", () => {
   const leader = new ManualLeader();
   const dropper = new TombstoneDropper();
-  for (const step of STEPS) {
+  for (const step of STEADY_STEPS) {
     for (const key of keysOf(step)) {
       for (const value of ["1", undefined]) leader.propose([{ key, value }], undefined);
     }
