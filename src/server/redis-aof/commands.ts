@@ -1,5 +1,6 @@
 /** Parses the commands of an append-only file: arrays of bulk strings, and annotations. */
 import { readSync } from "node:fs";
+import { argAt } from "../redis/resp/parser.ts";
 import { RedisFileError } from "../redis-files/records.ts";
 
 const WINDOW_BYTES = 64 * 1024;
@@ -64,8 +65,8 @@ export class CommandReader {
       if (length > WINDOW_BYTES && !this.#holdsLong(length)) return undefined;
       if (!this.#fill(length + 2)) return undefined;
       const end = this.#at + length;
-      if (!this.#window.startsWith("\r\n", end)) throw this.#damaged();
-      args.push(this.#window.slice(this.#at, end));
+      if (!endsLine(this.#window, end)) throw this.#damaged();
+      args.push(argAt(this.#window, this.#at, end));
       this.#at = end + 2;
     }
     return args;
@@ -86,7 +87,7 @@ export class CommandReader {
       number = 10 * number + digit;
     }
     this.#at = at + 2;
-    if (at > start + 1 && window.startsWith("\r\n", at)) return number;
+    if (at > start + 1 && endsLine(window, at)) return number;
     if (this.#at > window.length && "\r".startsWith(window.slice(at))) return undefined;
     throw this.#damaged();
   }
@@ -137,4 +138,8 @@ export class CommandReader {
       REPAIR_ADVICE,
     );
   }
+}
+
+function endsLine(text: string, at: number): boolean {
+  return text.charCodeAt(at) === 0x0d && text.charCodeAt(at + 1) === 0x0a;
 }

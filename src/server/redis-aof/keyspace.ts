@@ -1,5 +1,5 @@
 /**
- * The keys of a replay, within bounded memory. Each is either in the scratch replica, or in the
+ * The keys of a replay, within bounded memory. Each is plain, in the scratch replica, or in the
  * spill, as its records and the commands that have been deferred since; see DESIGN.md.
  */
 import { KvError } from "#base/errors.ts";
@@ -25,6 +25,7 @@ import {
   withoutPlaceholders,
   withShortKeys,
 } from "./placeholders.ts";
+import { PlainKeys } from "./plain/keys.ts";
 import { type Call, Scratch, type ValueRecord } from "./scratch.ts";
 import { Spill } from "./spill.ts";
 
@@ -50,6 +51,7 @@ export interface Command extends Place {
 export class Keyspace {
   readonly #options: KeyspaceOptions;
   readonly #sessions: readonly Session[];
+  readonly #plain: PlainKeys;
   #scratch: Scratch;
   #spill: Spill<ValueRecord | Command> | undefined;
   #hasPlaceholders = false;
@@ -64,6 +66,8 @@ export class Keyspace {
   constructor(options: KeyspaceOptions) {
     this.#options = options;
     this.#scratch = new Scratch(options.nowMs);
+    const mayBeElsewhere = (key: string) => this.#spill?.mayHave(key) || this.#scratch.has(key);
+    this.#plain = new PlainKeys(options, mayBeElsewhere);
     this.#bytesMax = options.memoryBytes;
     const server = { maxValueBytes: options.stringBytesMax, counts: new Counts(), service: {} };
     const session = { protocol: 2, token: undefined, server } as const;
@@ -72,9 +76,11 @@ export class Keyspace {
 
   /** The key must have been deleted, or have only the earlier parts. */
   add(record: ValueRecord | UnsupportedRecord): void {
-    const key = shortKey(record.key ?? "");
-    runAtOnce(this.#take(toKey(key, { database: record.db })));
     this.#isWithinKey = record.kind === "members" && !record.isLast;
+    if (record.kind !== "unsupported" && this.#plain.load(record)) return;
+    const key = shortKey(record.key ?? "");
+    const stored = toKey(key, { database: record.db });
+    if (!this.#takePlain([stored])) runAtOnce(this.#take(stored));
     if (record.kind === "unsupported") {
       this.#hasPlaceholders = true;
       this.#scratch.load({ ...record, kind: "string", key, value: placeholderFor(record) });
@@ -84,7 +90,10 @@ export class Keyspace {
   /** Only a script gets the true reply, which may be an error. Otherwise that is thrown. */
   run(command: Command, isInScript = false): Reply {
     const call = this.#callOf(command);
+    if (!isInScript && this.#plain.run(call.command.typed, command.args, command.db)) return OK;
     const keys = keysIn(call);
+    // A script may list keys.
+    this.#takePlain(isInScript ? this.#plain.keys() : keys);
     if (isInScript) {
       runAtOnce(this.#fetch(keys));
       // A script may act on any other reply.
@@ -116,6 +125,7 @@ export class Keyspace {
   }
 
   flush(db: number): void {
+    this.#plain.flush(db);
     this.#scratch.flush(db);
     this.#spill?.flush(db);
   }
@@ -130,6 +140,7 @@ export class Keyspace {
 
   /** Only after `finish`. */
   *records(): Generator<ValueRecord | UnsupportedRecord> {
+    yield* this.#plain.records();
     yield* withoutPlaceholders(this.#scratch.records());
     yield* withoutPlaceholders((this.#spill?.items() ?? []) as Iterable<ValueRecord>);
   }
@@ -197,6 +208,15 @@ export class Keyspace {
   readonly #mayBeSpilled = (key: string): boolean =>
     this.#spill?.mayHave(key) === true && !this.#scratch.has(key);
 
+  /** Moves those keys that are plain into the scratch replica. Returns whether there were any. */
+  #takePlain(keys: Iterable<string>): boolean {
+    const bytesBefore = this.#plain.bytes;
+    for (const key of keys) {
+      for (const record of this.#plain.take(key) ?? []) this.#scratch.load(record);
+    }
+    return this.#plain.bytes < bytesBefore;
+  }
+
   /** Moves the key from the spill into the scratch replica. Returns whether it was there. */
   *#take(key: string): Generator<undefined, boolean> {
     let isFound = false;
@@ -231,7 +251,8 @@ export class Keyspace {
 
   /** Like `#fetch`, for the keys that a command has found while it ran. */
   readonly #fetchFound = (keys: ReadonlySet<string>): boolean => {
-    const isFound = runAtOnce(this.#fetch(keys));
+    const wasPlain = this.#takePlain(keys);
+    const isFound = runAtOnce(this.#fetch(keys)) || wasPlain;
     this.#refusePlaceholders(keys);
     return isFound;
   };
@@ -245,8 +266,9 @@ export class Keyspace {
     this.#fetched.set(key, room);
   }
 
+  /** Plain keys never move to the spill, so they may take only half of the replica's room. */
   get #isFull(): boolean {
-    return !this.#isWithinKey && this.#scratch.bytes > this.#bytesMax;
+    return !this.#isWithinKey && this.#scratch.bytes + this.#plain.bytes / 2 > this.#bytesMax;
   }
 
   *#spillAll(): Generator<undefined> {

@@ -298,7 +298,7 @@ const recentArgs = new Array<string>(256).fill("");
  * Command names, options and small numbers repeat. Reusing the same string makes table lookups
  * fast, whereas a new string must first be copied and hashed.
  */
-function argAt(text: string, start: number, end: number): string {
+export function argAt(text: string, start: number, end: number): string {
   if (end - start > SHORT_BYTES) return text.slice(start, end);
   let slot = 0;
   for (let at = start; at < end; at++) slot = (slot * 31 + text.charCodeAt(at)) & 0xff;
