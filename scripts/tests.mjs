@@ -15,9 +15,11 @@ const SLOWEST_SHOWN = 10;
 
 /**
  * Most test code runs too briefly to repay its optimization, and so do the nodes that it starts.
- * Higher thresholds save an eighth of the CPU time. The long tier keeps the defaults.
+ * Higher thresholds save a sixth of the CPU time. The long tier keeps the defaults.
  */
 const LATE_JIT = {
+  BUN_JSC_thresholdForJITSoon: "1000",
+  BUN_JSC_thresholdForJITAfterWarmUp: "5000",
   BUN_JSC_thresholdForOptimizeSoon: "10000",
   BUN_JSC_thresholdForOptimizeAfterWarmUp: "10000",
   BUN_JSC_thresholdForOptimizeAfterLongWarmUp: "10000",
@@ -38,6 +40,9 @@ const FEWER_PAGE_FAULTS = {
 const FEWER_COLLECTIONS = {
   BUN_GC_TIMER_DISABLE: "1",
   BUN_JSC_largeHeapSize: String(32 * 2 ** 20),
+  // The runtime has only eight fast memories, and runs full collections to get them back. A test
+  // process has a large heap and creates many Lua interpreters. Nodes don't inherit this variable.
+  BUN_JSC_useWasmFastMemory: "0",
 };
 
 /**
