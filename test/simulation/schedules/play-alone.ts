@@ -17,6 +17,7 @@ export interface LoneRun<Schedule, Fault extends string> {
     readonly rates: Readonly<Record<Fault, number>>;
     readonly targeting: number;
     readonly faultsMs: number;
+    readonly skipsEpilogue: boolean;
   };
 }
 
@@ -24,9 +25,10 @@ export function aloneRun<Schedule, Fault extends string>(
   schedule: Schedule,
   faults: Readonly<Record<Fault, unknown>>,
   keepsTrace: boolean,
+  skipsEpilogue = false,
 ): LoneRun<Schedule, Fault> {
   const never = Object.keys(faults).map((name) => [name, 0]);
-  const change = { rates: Object.fromEntries(never), targeting: 0, faultsMs: 500 };
+  const change = { rates: Object.fromEntries(never), targeting: 0, faultsMs: 500, skipsEpilogue };
   return { seed: SEED, schedule, change, keepsTrace };
 }
 
