@@ -10,6 +10,7 @@ import { call } from "../support/http/call.ts";
 import { freePort, freePorts } from "../support/processes/free-port.ts";
 import { type GroupNode, waitUntilReady } from "../support/processes/kvnode-process.ts";
 import { type Env, processFleet, type Three } from "../support/processes/process-fleet.ts";
+import { backgroundPause } from "../support/runner/background-pause.ts";
 import { FULL_SUITE } from "../support/runner/tier.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
 
@@ -83,6 +84,7 @@ async function writeUntil({ url }: GroupNode, done: Promise<unknown>): Promise<u
     for (let count = 0; !isDone; count++) {
       const answer = await call("PUT", `${url}/kv/${client}-${count % 16}`, { value: count });
       codes.add(answer.body.error ?? answer.status);
+      await backgroundPause(5);
     }
   };
   await Promise.all([ended, write(1), write(2)]);

@@ -2,6 +2,7 @@
 import { expect, test } from "bun:test";
 import { dial, redisNodes } from "../redis/nodes.ts";
 import { times } from "../redis/wire.ts";
+import { backgroundPause } from "../support/runner/background-pause.ts";
 import { byTier } from "../support/runner/tier.ts";
 
 const { nodes } = redisNodes();
@@ -24,7 +25,10 @@ test("runaway scripts cause no election, and other clients are still served", as
   });
   using wire = dial(group[1]);
   let increments = 0;
-  while (!isOver) expect(await wire.ask("INCR n")).toBe(`:${++increments}\r\n`);
+  while (!isOver) {
+    expect(await wire.ask("INCR n")).toBe(`:${++increments}\r\n`);
+    await backgroundPause(10);
+  }
   for (const reply of await replies) {
     expect(reply).toMatch(/^-(ERR The script took more than 500ms|TRYAGAIN The leader is busy)/);
   }

@@ -1,5 +1,6 @@
 /** An application that uses all features at once, each in its own loop. */
 import { connect } from "#tools/client/connect.ts";
+import { backgroundPause } from "../support/runner/background-pause.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
 import { Conditions, Interruption } from "./conditions.ts";
 import { Connection } from "./connection.ts";
@@ -42,6 +43,8 @@ interface Loop {
   turns: number;
   /** Steps that were not interrupted. */
   successes: number;
+  /** The successes that `progress` waits for. */
+  goal: number;
 }
 
 export class Application implements Disposable {
@@ -55,12 +58,12 @@ export class Application implements Disposable {
   /** The loops that have not ended yet. */
   readonly #active = new Set<Loop>();
 
-  /** Each feature waits `pauseMs` between its steps. */
+  /** Each feature waits at least `pauseMs` between its steps. */
   constructor(deployment: Deployment, pauseMs: number) {
     this.#pauseMs = pauseMs;
     const context = this.#contextFor(deployment);
     this.#loops = FEATURES.map((create) => {
-      return { name: create.name, feature: create(context), turns: 0, successes: 0 };
+      return { name: create.name, feature: create(context), turns: 0, successes: 0, goal: 0 };
     });
   }
 
@@ -76,8 +79,8 @@ export class Application implements Disposable {
 
   /** Waits until every feature has completed this many more steps. */
   async progress(steps = 3): Promise<void> {
-    const goals = new Map(this.#loops.map((loop) => [loop, loop.successes + steps]));
-    await this.#untilNone("to make progress", (loop) => loop.successes < (goals.get(loop) ?? 0));
+    for (const loop of this.#loops) loop.goal = loop.successes + steps;
+    await this.#untilNone("to make progress", (loop) => loop.successes < loop.goal);
   }
 
   /** Call it when the store is healthy again. It leaves the application paused. */
@@ -109,7 +112,7 @@ export class Application implements Disposable {
       } catch (error) {
         if (!(error instanceof Interruption)) this.#fail(loop.name, error);
       }
-      await Bun.sleep(this.#pauseMs);
+      await backgroundPause(this.#pauseMs, () => !this.#isRunning || loop.successes < loop.goal);
     }
     this.#active.delete(loop);
   }

@@ -91,6 +91,10 @@ export class RollingUpgrade {
     ];
   }
 
+  #hurryWriters(): void {
+    for (const writer of this.#writers) writer.hurry(WRITES_PER_STEP);
+  }
+
   /** In a partitioned cluster, and when a follower restarts, no write may fail. */
   async #restart(place: Place, release: "old" | "new"): Promise<void> {
     const command = release === "old" ? commandOf(PREVIOUS) : KVNODE_COMMAND;
@@ -98,6 +102,8 @@ export class RollingUpgrade {
     await this.#pause(async () => {
       this.#away = place;
     });
+    // The handover is brief, so a slow writer could miss it.
+    this.#hurryWriters();
     const restart = () => this.#fleet.restart(place, command);
     await (leads ? this.#excuse(restart) : restart());
     this.#away = undefined;
@@ -107,6 +113,7 @@ export class RollingUpgrade {
 
   /** Stores a sample through each node, reads it at the next, and compares the replicas. */
   async #useEveryNode(): Promise<void> {
+    this.#hurryWriters();
     const round = this.#samples.length;
     await Promise.all(
       this.#nodes.map(async (place, index) => {
@@ -120,7 +127,7 @@ export class RollingUpgrade {
     await this.#useScript();
     await this.#useDumps();
     await this.#useServerCommands();
-    await Promise.all(this.#writers.map((writer) => writer.more(WRITES_PER_STEP)));
+    await Promise.all(this.#writers.map((writer) => writer.untilCaughtUp()));
     await this.#pause(() => this.#untilEqual());
   }
 

@@ -3,6 +3,7 @@ import { expect } from "bun:test";
 import { OK, Wire } from "../redis/wire.ts";
 import { call } from "../support/http/call.ts";
 import { untilBody } from "../support/http/until-answer.ts";
+import { backgroundPause } from "../support/runner/background-pause.ts";
 import { byTier } from "../support/runner/tier.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
 
@@ -69,6 +70,8 @@ export class Writer {
   /** The last value that may have been written without an answer. */
   readonly #attempted = new Map<string, number>();
   #count = 0;
+  /** Up to this count, the writer keeps its full rate even on a crowded machine. */
+  #goal = 0;
   #stopped = false;
   /** Odd while writes may fail. */
   #phase = 0;
@@ -83,13 +86,19 @@ export class Writer {
     this.#ended = this.#run();
   }
 
-  /** Resolves when a total of `count` writes has been acknowledged. */
-  async reaches(count: number): Promise<void> {
-    await waitUntil(() => this.#count >= count, { what: `${count} acknowledged writes` });
+  /** Asks for this many more acknowledged writes at the full rate. */
+  hurry(count: number): void {
+    this.#goal = this.#count + count;
   }
 
+  /** Like `hurry`, but resolves when they are acknowledged. */
   more(count: number): Promise<void> {
-    return this.reaches(this.#count + count);
+    this.hurry(count);
+    return this.untilCaughtUp();
+  }
+
+  async untilCaughtUp(): Promise<void> {
+    await waitUntil(() => this.#count >= this.#goal, { what: `${this.#goal} acknowledged writes` });
   }
 
   /** Writes that overlap this step may fail, because their node is down. */
@@ -135,7 +144,7 @@ export class Writer {
         this.#acknowledged.set(key, value);
         this.#count += 1;
       } else if (phase % 2 === 0 && phase === this.#phase) this.#failures.push(failure);
-      await Bun.sleep(PAUSE_MS);
+      await backgroundPause(PAUSE_MS, () => this.#count < this.#goal);
     }
   }
 }

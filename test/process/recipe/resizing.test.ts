@@ -28,7 +28,7 @@ async function deploy(...spare: string[]): Promise<Writer> {
   await runOn(THREE, commandsUnder("Three machines")[0]);
   await allReady(THREE);
   writer = new Writer(httpWrite(() => machines.urlOf("db2")));
-  await writer.reaches(50);
+  await writer.more(50);
   return writer;
 }
 

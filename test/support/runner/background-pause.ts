@@ -1,0 +1,18 @@
+/** Paces a client that keeps working while its test waits for something else. */
+import { availableParallelism, loadavg } from "node:os";
+import { LONG_SUITE } from "./tier.ts";
+
+/** About how much longer a test takes in a parallel run than alone. */
+const SLOWDOWN_MAX = LONG_SUITE ? 1 : 3;
+
+/**
+ * Sleeps for `ms`, and for a multiple of that on a crowded machine. At a fixed rate, the client
+ * would do more work the slower its test runs, and so slow it down further. `isAwaited` ends the
+ * extra time, for a test that is waiting for this client.
+ */
+export async function backgroundPause(ms: number, isAwaited = () => false): Promise<void> {
+  const [runnable = 0] = loadavg();
+  const slowdown = Math.min(runnable / availableParallelism(), SLOWDOWN_MAX);
+  await Bun.sleep(ms);
+  for (let slept = 1; slept < slowdown && !isAwaited(); slept++) await Bun.sleep(ms);
+}
