@@ -72,7 +72,8 @@ test("no read, event or backup has a change without those before it", async () =
   let events = "";
   for await (const text of watch.body!.pipeThrough(new TextDecoderStream())) {
     events += text;
-    if (events.includes(states.at(-1) as string)) break;
+    // A search for such a repetitive substring would take seconds.
+    if (events.split('"').includes(states.at(-1) as string)) break;
   }
   for (const text of [events, ...(await Promise.all(texts))]) {
     const values = text.match(/[-x]{20000}/g) ?? [text];
