@@ -6,7 +6,14 @@ import { redisNodes } from "../redis/nodes.ts";
 import { times } from "../redis/wire.ts";
 import { call } from "../support/http/call.ts";
 import { PATIENT } from "../support/processes/guarded-nodes.ts";
-import { type GroupNode, runKvnode, startGroup } from "../support/processes/kvnode-process.ts";
+import { IdleClock } from "../support/processes/idle-clock.ts";
+import {
+  type GroupNode,
+  runKvnode,
+  startGroup,
+  startKvnode,
+} from "../support/processes/kvnode-process.ts";
+import { backgroundPause } from "../support/runner/background-pause.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
 
 const { nodes, directory } = redisNodes();
@@ -24,11 +31,12 @@ test("check succeeds during writes, and still finds a key that differs", async (
   const write = async (writer: number) => {
     for (let value = 0; isWriting; value++) {
       await post(`${group.leader.url}/set`, { key: `counter${writer}`, value });
-      await Bun.sleep(10);
+      await backgroundPause(10);
     }
   };
   const writers = times(2, write);
-  const check = (wait: string) => runKvnode(["check", "--wait", wait, "--node", group.leader.url]);
+  const check = (wait: string) =>
+    runKvnode(["check", "--wait", wait, "--timeout", "1m", "--node", group.leader.url]);
   try {
     expect(await check("30s")).toMatchObject({ code: 0 });
     await post(`${group.followers[0]?.url}/replicate`, { key: "stray", value: 1, version: 1 });
@@ -75,12 +83,15 @@ test("a first comparison that outlasts --wait is repeated if it finds a differen
   expect(await resultOf("unreachable", "equal")).toBe("unreachable");
 });
 
-/** The limit leaves time for the process to start, but not for a second timeout. */
-async function withinTimeout(command: string, { url }: GroupNode) {
-  const args = [...command.split(" "), "--node", url, "--timeout", `${TIMEOUT_MS}ms`];
+/** The command must wait for one timeout, but not for a second. */
+async function withinTimeout(command: string, node: GroupNode) {
+  const args = [...command.split(" "), "--node", node.url, "--timeout", `${TIMEOUT_MS}ms`];
   const startMs = performance.now();
-  const finished = await runKvnode(args);
-  expect(performance.now() - startMs, command).toBeWithin(TIMEOUT_MS, 2 * TIMEOUT_MS);
+  const running = startKvnode(args);
+  using idle = new IdleClock([running, node]);
+  const finished = await running.finished;
+  expect(performance.now() - startMs, command).toBeGreaterThanOrEqual(TIMEOUT_MS);
+  expect(idle.nowMs, command).toBeLessThan(1.5 * TIMEOUT_MS);
   return finished;
 }
 

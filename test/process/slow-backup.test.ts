@@ -3,6 +3,7 @@ import { expect, test } from "bun:test";
 import { BackupCheck } from "#tools/cli/transfer/backup-format.ts";
 import { OK } from "../redis/wire.ts";
 import { MBIT, type SlowLine } from "../support/faults/slow-line.ts";
+import { IdleClock } from "../support/processes/idle-clock.ts";
 import { runKvnode } from "../support/processes/kvnode-process.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
 import { slowNodes } from "./slow-nodes.ts";
@@ -15,7 +16,11 @@ const value = "v".repeat(bytes);
 async function startWithValue() {
   const [holder, other] = await start({ mbits: 1, isSecure: false, kind: "cluster", replicas: 1 });
   expect(await ask(holder, ["SET", "a", value])).toBe(OK);
-  const run = (...args: string[]) => runKvnode([...args, "--node", other.url, "--timeout", "3s"]);
+  const run = async (...args: string[]) => {
+    // A node that lacks a CPU is silent too, and so is the line while this process stalls.
+    using clock = new IdleClock([holder, other]);
+    return await runKvnode([...args, "--node", other.url, "--timeout", "3s"], { env: clock.env });
+  };
   return { holder, other, run };
 }
 

@@ -35,6 +35,12 @@ async function following(flags = "", ...target: Parameters<typeof kvnode>) {
 }
 
 describe.if(hasReference())("the source", () => {
+  test("never returns", async () => {
+    const { from, expectKept } = await following();
+    from.child.kill("SIGKILL");
+    await expectKept("is gone");
+  });
+
   test("restarts empty", async () => {
     const { from, expectKept } = await following();
     from.child.kill("SIGKILL");
@@ -135,8 +141,8 @@ describe.if(hasReference())("a long list that keeps changing", () => {
   async function rotating(length: number) {
     const [from, to] = await Promise.all([redis(), kvnode()]);
     await repeat(from.client, length, "'RPUSH', 'jobs', i");
-    const stopWriting = await repeating(from.port, "rpoplpush", "jobs", "jobs");
-    return { from, to, stopWriting, running: await follow(from, to) };
+    const { via, stopWriting } = await repeating(from, "rpoplpush", "jobs", "jobs");
+    return { from, to, stopWriting, running: await follow(via, to) };
   }
 
   test("is named, holds up no other key, and ends equal", async () => {
@@ -171,11 +177,14 @@ describe.if(hasReference())("a long list that keeps changing", () => {
       from.child.kill("SIGKILL");
       await from.child.finished;
     });
-    const running = await follow(via, to, "--timeout", "3s");
+    const running = await follow(via, to);
     pagesLeft = 10;
     await from.client.rpoplpush("jobs", "jobs");
     running.kill("SIGINT");
-    await expectFailure(running.finished, "is gone");
+    await from.child.finished;
+    // A new server ends the attempts to reconnect, so the copy needs no short timeout.
+    await redis("", "Redis 7.4", from.port);
+    await expectFailure(running.finished, "has restarted");
     expect(pagesLeft).toBe(0);
     expect(await to.client.llen("jobs")).toBe(30_000);
   });
@@ -243,8 +252,9 @@ describe.if(hasReference())("the target", () => {
 
 describe.if(hasReference())("the operator", () => {
   test("leaves a writer running", async () => {
-    const { from, to, running } = await following();
-    const stopWriting = await repeating(from.port, "incr", "counter");
+    const [from, to] = await Promise.all([redis(), kvnode()]);
+    const { via, stopWriting } = await repeating(from, "incr", "counter");
+    const running = await follow(via, to);
     const before = Number(await from.client.get("counter"));
     const { code, stderr } = await running.stop();
     await stopWriting();

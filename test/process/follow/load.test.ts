@@ -74,7 +74,11 @@ test.if(hasReference())("a scan that is outrun gets half of the time, and says s
     await Bun.sleep(1_000);
   });
   const running = start(via, to);
-  await waitUntil(() => /c.*c.*c/.test(reads));
+  // The slower the machine, the more reads of the scan lie between the turns.
+  while (!/c.*c.*c/.test(reads)) {
+    const before = reads;
+    await running.until(() => reads !== before, { what: `a read after "${before}"` });
+  }
   expect(reads).not.toContain("cc");
   await running.untilPrinted(`of ${keys}; `);
   if (!LONG_SUITE) return;

@@ -122,11 +122,13 @@ export function followServers() {
     });
     open.defer(() => server.close());
     const port = await listenLocally(server);
-    return { port, passed, url: `redis://${HOST}:${port}` };
+    // The relay is silent whenever this process stalls.
+    return { port, passed, url: `redis://${HOST}:${port}`, flags: ["--timeout", "1m"] };
   }
 
-  function start(from: { url: string }, to: { url: string }, ...flags: string[]) {
-    const args = ["import", "--follow", "--from", from.url, "--node", to.url, ...flags];
+  function start(from: { url: string; flags?: string[] }, to: { url: string }, ...flags: string[]) {
+    const args = ["import", "--follow", "--from", from.url, "--node", to.url];
+    args.push(...(from.flags ?? []), ...flags);
     return open.adopt(startKvnode(args), (it) => it.kill("SIGKILL"));
   }
 
@@ -136,19 +138,19 @@ export function followServers() {
     return running;
   }
 
-  /** Unlike `keepWriting`, it continues while this process is busy. Returns what stops it. */
-  async function repeating(port: number, ...command: string[]) {
-    const child = Bun.spawn(["redis-cli", "-p", `${port}`, "-r", "-1", "-i", "0.001", ...command], {
-      stdout: "ignore",
-    });
-    open.defer(() => child.kill("SIGKILL"));
-    const client = connect(port);
-    const isConnected = async () => `${await client.client("LIST")}`.includes(`cmd=${command[0]}`);
-    await waitUntil(isConnected);
-    return () => {
-      child.kill("SIGKILL");
-      return waitUntil(async () => !(await isConnected()));
+  /**
+   * A relay that runs the command before each request of the import. Unlike `keepWriting`, it can't
+   * miss the last pass, which may take only 250 ms.
+   */
+  async function repeating(from: { port: number; client: Redis }, name: string, ...args: string[]) {
+    let isStopped = false;
+    const via = await relay(from, () => isStopped || from.client.call(name, ...args));
+    const stopWriting = async () => {
+      isStopped = true;
+      // Its reply follows those of all writes.
+      await from.client.ping();
     };
+    return { via, stopWriting };
   }
 
   return { repeating, connect, redis, redisCluster, kvnode, relay, start, follow, fleet };

@@ -14,6 +14,7 @@ const [CURRENT, WRITTEN] = ["the copy is current", "Keys were still being writte
 
 test.if(hasReference())("the guide's commands move in and out beside live queues", async () => {
   const [from, back, to] = await Promise.all([redis(), redis(), kvnode()]);
+  const { via, stopWriting: stopRotating } = await repeating(from, "rpoplpush", "jobs", "jobs");
   const [dryRun = "", first = "", second = "", moveBack = "", ...others] = Array.from(
     GUIDE.matchAll(/```shell\n(.*?)\n```/gs),
     ([, command = ""]) =>
@@ -24,7 +25,8 @@ test.if(hasReference())("the guide's commands move in and out beside live queues
   );
   expect(others).toEqual([]);
   const following = async (command: string) => {
-    const running = startKvnode(command.split(" ").slice(1));
+    const words = command.replace(`:${from.port}`, `:${via.port}`).split(" ").slice(1);
+    const running = startKvnode([...words, ...via.flags]);
     await running.untilPrinted(FOLLOWING);
     return running;
   };
@@ -35,7 +37,6 @@ test.if(hasReference())("the guide's commands move in and out beside live queues
   expect((await runShell(dryRun)).stderr).toMatch(
     /refuses 1 command .*\n +LASTSAVE .*kvnode backup/,
   );
-  const stopRotating = await repeating(from.port, "rpoplpush", "jobs", "jobs");
   const stopWorking = keepWriting(async (turn) => {
     await from.client.xadd("events", "MAXLEN", 5_000, "*", "job", turn);
     await from.client.xreadgroup("GROUP", "workers", "one", "COUNT", 1, "STREAMS", "events", ">");
@@ -84,13 +85,14 @@ describe.if(hasReference("Redis 8"))("expiring keys and fields", () => {
     await from.client.eval(EXPIRING, 0);
     // On a slow machine, the other fields with a TTL may all expire before the test ends.
     await from.client.call("hsetex", "online", "EX", 3_600, "FIELDS", 1, "late", 1);
-    return { from, to, running: await follow(from, to) };
+    return { from, to };
   }
 
   test.each(byTier<Reference[]>({ all: ["Redis 8"], long: ["Redis 8", "Valkey"] }))(
     "do not keep the copy from being current",
     async (source) => {
-      const { from, to, running } = await expiring(source);
+      const { from, to } = await expiring(source);
+      const running = await follow(from, to);
       // Neither do readers, or the writers of another database.
       const other = connect(from.port, 1);
       const stop = keepWriting(() => Promise.all([from.client.hlen("online"), other.incr("n")]));
@@ -109,8 +111,10 @@ describe.if(hasReference("Redis 8"))("expiring keys and fields", () => {
     "incr online:count",
   ];
   test.each(WRITERS.slice(0, byTier({ all: 1, long: 3 })))("do not hide %s", async (command) => {
-    const { from, running } = await expiring();
-    const stopWriting = await repeating(from.port, ...command.split(" "));
+    const { from, to } = await expiring();
+    const [name = "", ...args] = command.split(" ");
+    const { via, stopWriting } = await repeating(from, name, ...args);
+    const running = await follow(via, to);
     const { code, stderr } = await running.stop();
     await stopWriting();
     expect([code, stderr]).toEqual([0, expect.stringContaining(WRITTEN)]);
@@ -119,9 +123,9 @@ describe.if(hasReference("Redis 8"))("expiring keys and fields", () => {
 
 test.if(hasReference())("a queue that is empty whenever it is read has a late writer", async () => {
   const [from, to] = await Promise.all([redis(), kvnode()]);
-  const running = await follow(from, to);
   const script = "redis.call('RPUSH', 'jobs', 1) redis.call('LPOP', 'jobs')";
-  const stopWriting = await repeating(from.port, "eval", script, "0");
+  const { via, stopWriting } = await repeating(from, "eval", script, "0");
+  const running = await follow(via, to);
   const { code, stderr } = await running.stop();
   await stopWriting();
   expect([code, stderr]).toEqual([0, expect.stringMatching(/still being written.*"jobs"/)]);

@@ -1,0 +1,39 @@
+/**
+ * A clock that advances only while certain processes have nothing to do. It measures how long they
+ * wait, whatever the speed of the machine, and it stops whenever the test itself stalls.
+ */
+import { appendFileSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { attempt } from "#base/attempt.ts";
+
+const TICK_MS = 50;
+
+export class IdleClock implements Disposable {
+  nowMs = 0;
+  readonly #directory = mkdtempSync(join(tmpdir(), "kvnode-clock-"));
+  /** With these variables, a command measures its timeouts on this clock. */
+  readonly env = {
+    BUN_OPTIONS: `--preload ${join(import.meta.dir, "idle-clock-preload.ts")}`,
+    TEST_CLOCK_FILE: join(this.#directory, "time"),
+  };
+  readonly #timer: Timer;
+
+  constructor(processes: readonly { readonly pid: number }[]) {
+    this.#timer = setInterval(() => {
+      if (processes.some(({ pid }) => isBusy(pid))) return;
+      this.nowMs += TICK_MS;
+      appendFileSync(this.env.TEST_CLOCK_FILE, Buffer.alloc(TICK_MS));
+    }, TICK_MS);
+  }
+
+  [Symbol.dispose](): void {
+    clearInterval(this.#timer);
+    rmSync(this.#directory, { recursive: true });
+  }
+}
+
+/** Whether the process runs, or waits for a CPU or a disk. Only Linux reports that. */
+function isBusy(pid: number): boolean {
+  return /\) [RD] /.test(attempt(() => readFileSync(`/proc/${pid}/stat`, "utf8")) ?? "");
+}
