@@ -10,7 +10,8 @@
  * an append never has to do more of a checkpoint than its own size warrants.
  */
 import { attempt } from "#base/attempt.ts";
-import { CheckpointBacklog, checkpointSteps } from "./checkpoint-steps.ts";
+import { CheckpointBacklog } from "./checkpoint-backlog.ts";
+import { checkpointSteps } from "./checkpoint-steps.ts";
 import { CommitLog, removeLog } from "./commit-log.ts";
 import type { Deferral } from "./deferral.ts";
 import { LaterRows } from "./later-rows.ts";
@@ -24,7 +25,7 @@ const SPAN_BYTES_MIN = 8 * 1024 * 1024;
 const SPAN_BYTES_MAX = 32 * 1024 * 1024;
 /** Urgent commits do no checkpoint work until their span has this size. */
 const URGENT_SPAN_BYTES = 256 * 1024 * 1024;
-/** Two spans are in memory, where small entries take several times their size. */
+/** Two spans are in memory, where small entries take up to twice their size. */
 const SPAN_MEMORY_SHARE = 1 / 64;
 /** Background steps stay this share of a checkpoint ahead. With more, fewer rows are skipped. */
 const LEAD = 1 / 8;
@@ -355,9 +356,9 @@ export class LoggedCommits {
 
   /** Writes a whole backlog to the tables, except for the rows that `later` also has. */
   #checkpoint(backlog: CheckpointBacklog, later?: CheckpointBacklog): void {
-    for (const [side, bySide] of backlog.rows) {
-      const keys = [...bySide.keys()].filter((key) => !later?.has(side, key));
-      backlog.write(this.#tables.writer, side, keys.sort());
+    for (const { side, keys } of checkpointSteps(backlog)) {
+      const due = keys.filter((key) => !later?.has(side, key));
+      backlog.write(this.#tables.writer, side, due);
     }
     for (const [group, text] of backlog.records) this.#tables.putRecord(group, text);
   }

@@ -4,12 +4,8 @@
  * Progress is recorded only when the checkpoint is complete; after a crash the span is replayed
  * from the log, which is idempotent. Rows that the current span also has are skipped.
  */
-import {
-  type CheckpointBacklog,
-  type CheckpointStep,
-  checkpointSteps,
-  checkpointWeight,
-} from "./checkpoint-steps.ts";
+import type { CheckpointBacklog } from "./checkpoint-backlog.ts";
+import { type CheckpointStep, checkpointSteps, checkpointWeight } from "./checkpoint-steps.ts";
 import type { CommitLog } from "./commit-log.ts";
 import type { Deferral } from "./deferral.ts";
 import type { LogNeed } from "./stamp.ts";
@@ -121,8 +117,7 @@ export class SpanCheckpoint {
 
   #write({ side, keys }: CheckpointStep): void {
     const tables = this.#parts.tables();
-    const later = this.#parts.later.rows.get(side);
-    const due = later === undefined ? keys : keys.filter((key) => !later.has(key));
+    const due = keys.filter((key) => !this.#parts.later.has(side, key));
     if (due.length === 0) return;
     const options = { synced: false, isBackground: this.#isBackground, needsLog: this.#needs };
     tables.transaction(() => this.backlog.write(tables.writer, side, due), options);

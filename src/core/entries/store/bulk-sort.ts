@@ -37,8 +37,18 @@ export function* buildInBulk(index: BulkIndex, highest: number): Generator<undef
   yield* inSteps(highest, (at) => {
     if (index.includes(at + 1)) numbers[count++] = at + 1;
   });
-  for (const sort = new Sort(index.wordOf, numbers.subarray(0, count)); sort.step(); ) yield;
+  yield* sortingByWords(numbers.subarray(0, count), index.wordOf);
   yield* inSteps(count, (at) => index.append(numbers[at] as number));
+}
+
+/** Sorts the numbers in place. Their records must not change between the steps. */
+export function* sortingByWords(numbers: Int32Array, wordOf: WordOf): Generator<undefined> {
+  for (const sort = new Sort(wordOf, numbers); sort.step(); ) yield;
+}
+
+/** A generous estimate of the steps for this many sort keys, with this total length. */
+export function sortStepsFor(count: number, bytes: number): number {
+  return Math.ceil((2 * (bytes / WORD_BYTES) + (count * Math.log2(2 * count)) / 3) / STEP);
 }
 
 /** Sorts the numbers in place, within this turn. */

@@ -51,7 +51,7 @@ test("steps that keep up leave no rows to the commits, and keep the WAL short", 
     expect(rowsWrittenBy(() => commit(changeOf(scattered(round))))).toBe(0);
     while (isDue) rows.push(rowsWrittenBy(step));
   }
-  expect(Math.max(...rows)).toBe(64);
+  expect(Math.max(...rows)).toBe(48);
   expect(walBytes(databaseIn(directory))).toBeLessThan(MIB);
   expect(keptIn(copyTo(newDirectory(), directory))).toEqual(model.kept());
 });

@@ -1,8 +1,8 @@
 /** How a checkpoint sorts rows into B-tree order, a few at a time. */
 import { expect, test } from "bun:test";
 import fc from "fast-check";
+import { CheckpointBacklog } from "#core/storage/checkpoint-backlog.ts";
 import {
-  CheckpointBacklog,
   type CheckpointStep,
   checkpointSteps,
   checkpointWeight,
@@ -40,11 +40,13 @@ test("no step does much more than its share, whatever the order of the keys", ()
   const count = 128 * 160;
   const inOrder = Array.from({ length: count }, (_, index) => String(index).padStart(6, "0"));
   const scattered = inOrder.map((_, index) => Bun.hash(String(index)).toString(16));
-  // The number of keys in a bucket is a multiple of the number of interleaved writers.
+  const prefixed = scattered.map((key) => key.padStart(200, "prefix:"));
   const byTurns = inOrder.map((key, index) => `user${index % 64}-${key}`);
-  for (const keys of [inOrder, inOrder.toReversed(), scattered, byTurns]) {
+  for (const keys of [inOrder, inOrder.toReversed(), scattered, prefixed, byTurns]) {
     const steps = [...checkpointSteps(backlogOf(new Map([[1, keys]])))];
     expect(Math.max(...steps.map((step) => step.keys.length))).toBeLessThanOrEqual(256);
+    // A commit would take all steps without a weight at once.
+    expect(steps.filter(({ weight }) => weight === 0)).toEqual([]);
     // There are also not many more steps than necessary.
     expect(steps.filter((step) => step.keys.length > 0).length).toBeLessThan(2 * 160);
     expect(keysOf(steps, 1)).toEqual([...keys].sort());
