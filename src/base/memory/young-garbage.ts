@@ -12,6 +12,7 @@
  */
 import { edenGC } from "bun:jsc";
 import type { Clock } from "../clock.ts";
+import type { OldGarbage } from "./old-garbage.ts";
 import type { ResidentLimit } from "./resident-limit.ts";
 
 /** At half this value, collections took more time in total. At double, p99 was higher. */
@@ -32,16 +33,18 @@ const REST_PER_COLLECTION = 19;
 export class YoungGarbage {
   /** It is checked within a turn, because a single turn can bring many large values. */
   limit: ResidentLimit | undefined;
+  old: OldGarbage | undefined;
   /** All garbage so far, which tells how busy the process is. */
   totalBytes = 0;
   readonly #clock: Pick<Clock, "nowMs" | "endOfTurn">;
-  readonly #collect: () => void;
+  readonly #collect: () => number;
   #bytes = 0;
   #checkAtBytes = 0;
   #scheduled = false;
   #restUntilMs = Number.NEGATIVE_INFINITY;
 
-  constructor(clock: Pick<Clock, "nowMs" | "endOfTurn">, collect: () => void = edenGC) {
+  /** `collect` returns the size of the heap that is left. */
+  constructor(clock: Pick<Clock, "nowMs" | "endOfTurn">, collect: () => number = edenGC) {
     this.#clock = clock;
     this.#collect = collect;
   }
@@ -67,8 +70,9 @@ export class YoungGarbage {
     if (startedAtMs < this.#restUntilMs) {
       return;
     }
-    this.#collect();
+    const heapBytes = this.#collect();
     const endedAtMs = this.#clock.nowMs();
     this.#restUntilMs = endedAtMs + (endedAtMs - startedAtMs) * REST_PER_COLLECTION;
+    this.old?.check(heapBytes);
   }
 }

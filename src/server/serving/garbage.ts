@@ -1,6 +1,7 @@
 /** Decides at how much resident memory a node collects all its garbage. */
 
 import type { Budgets } from "#base/memory/budgets.ts";
+import { OldGarbage } from "#base/memory/old-garbage.ts";
 import { ResidentLimit } from "#base/memory/resident-limit.ts";
 import { BUSY_MS_GARBAGE_BYTES, YoungGarbage } from "#base/memory/young-garbage.ts";
 import { observeWorkMemory, useMemoryCheck } from "#base/progress.ts";
@@ -24,6 +25,7 @@ export function createGarbage(limitBytes: number): YoungGarbage {
  */
 export function followDataLimit(garbage: YoungGarbage, node: Node, budgets: Budgets): void {
   const { memory, clock } = node;
+  garbage.old = new OldGarbage(clock, memory);
   const all = Object.values(budgets);
   let workBytes = 0;
   observeWorkMemory((bytes) => {

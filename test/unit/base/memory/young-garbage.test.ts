@@ -17,6 +17,7 @@ function createCollector(costMs: number) {
   const garbage = new YoungGarbage(clock, () => {
     state.collections += 1;
     state.nowMs += costMs;
+    return 0;
   });
   /** Returns how many collections were requested. */
   const endTurn = () => {

@@ -1,0 +1,48 @@
+/**
+ * Runs a full collection when the heap beside the stored data has grown.
+ *
+ * Whatever is in use during a young collection moves to the old generation, such as requests in
+ * progress and the rows that await a checkpoint. The runtime lets that garbage grow in proportion
+ * to the heap, on the assumption that a larger heap takes longer to collect. But most of this heap
+ * is stored data, in buffers that a collection does not read.
+ */
+import { fullGC } from "bun:jsc";
+import type { Clock } from "../clock.ts";
+
+/** The garbage that is worth a pause is the largest of these. */
+const WORTH = { bytes: 12 * 1024 * 1024, ofObjects: 1 / 2, ofData: 1 / 8 };
+/** The rest after a collection, as a multiple of its duration. This caps them at 2% of the time. */
+const REST_PER_COLLECTION = 49;
+
+export class OldGarbage {
+  readonly #clock: Pick<Clock, "nowMs">;
+  readonly #memory: { readonly dataBytes: number };
+  readonly #collect: () => number;
+  /** The least heap beside the data since the last collection. */
+  #objectBytes = Number.POSITIVE_INFINITY;
+  #restUntilMs = Number.NEGATIVE_INFINITY;
+
+  /** `collect` returns the size of the heap that is left. */
+  constructor(
+    clock: Pick<Clock, "nowMs">,
+    memory: { readonly dataBytes: number },
+    collect: () => number = fullGC,
+  ) {
+    this.#clock = clock;
+    this.#memory = memory;
+    this.#collect = collect;
+  }
+
+  /** Call this with the size of the heap after each young collection. */
+  check(heapBytes: number): void {
+    const { dataBytes } = this.#memory;
+    const objectBytes = Math.min(this.#objectBytes, heapBytes - dataBytes);
+    this.#objectBytes = objectBytes;
+    const worth = Math.max(WORTH.bytes, WORTH.ofObjects * objectBytes, WORTH.ofData * dataBytes);
+    const startedAtMs = this.#clock.nowMs();
+    if (heapBytes - dataBytes - objectBytes < worth || startedAtMs < this.#restUntilMs) return;
+    this.#objectBytes = this.#collect() - dataBytes;
+    const endedAtMs = this.#clock.nowMs();
+    this.#restUntilMs = endedAtMs + (endedAtMs - startedAtMs) * REST_PER_COLLECTION;
+  }
+}
