@@ -74,8 +74,6 @@ export interface RunParameters<Fault extends string = string> {
   readonly durable: boolean;
   /** How long faults are injected before they all heal. */
   readonly faultsMs: number;
-  /** Leaves out the lasting faults, the outages and the operator's mistake after the recovery. */
-  readonly skipsEpilogue?: boolean;
   readonly replicationTimeoutMs: number;
   readonly linkQueueBytes: number;
   /** The limit on writes that are waiting for their quorum. */

@@ -46,7 +46,7 @@ export function playLastingFaults<M extends NodeMachine>(
   { connected, canDoWithout, recover }: LastingFaultParts<M>,
 ): void {
   const random = createStream(world.parameters.seed, "lasting faults");
-  if (connected.keys.length === 0 || world.parameters.skipsEpilogue) return;
+  if (connected.keys.length === 0) return;
   for (let round = 0; round < ROUNDS && !world.violation; round++) {
     connected.start();
     connected.expectServed("after all faults had healed");

@@ -16,7 +16,7 @@ const ELECTION_MS = 4_000;
 
 /** Call it after the group has recovered. */
 export function playOutages(world: World, parts: { recovery: Recovery; faults: Faults }): void {
-  if (!checksDowntime(world.parameters) || world.parameters.skipsEpilogue) return;
+  if (!checksDowntime(world.parameters)) return;
   const random = createStream(world.parameters.seed, "outages");
 
   const { recovery, faults } = parts;

@@ -20,7 +20,6 @@ const SHARE = 0.6;
 const REDIAL_MS = 10_000;
 
 export function makeMistake(world: World, stage: LateStage<Member>): void {
-  if (world.parameters.skipsEpilogue) return;
   const random = createStream(world.parameters.seed, "mistakes");
   const isPossible = world.parameters.durable && !world.restoring && world.violation === undefined;
   if (isPossible && chance(random, SHARE)) new Mistakes(world, stage, random).play();

@@ -17,7 +17,6 @@ export interface LoneRun<Schedule, Fault extends string> {
     readonly rates: Readonly<Record<Fault, number>>;
     readonly targeting: number;
     readonly faultsMs: number;
-    readonly skipsEpilogue: boolean;
   };
 }
 
@@ -25,10 +24,9 @@ export function aloneRun<Schedule, Fault extends string>(
   schedule: Schedule,
   faults: Readonly<Record<Fault, unknown>>,
   keepsTrace: boolean,
-  skipsEpilogue = false,
 ): LoneRun<Schedule, Fault> {
   const never = Object.keys(faults).map((name) => [name, 0]);
-  const change = { rates: Object.fromEntries(never), targeting: 0, faultsMs: 500, skipsEpilogue };
+  const change = { rates: Object.fromEntries(never), targeting: 0, faultsMs: 500 };
   return { seed: SEED, schedule, change, keepsTrace };
 }
 

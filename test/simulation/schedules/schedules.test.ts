@@ -4,7 +4,6 @@ import type { InjectedBug } from "#core/contracts/injected-bug.ts";
 import { Workers } from "../command/workers.ts";
 import { CLUSTER_BUGS, INJECTED_BUGS } from "../injected-bugs.ts";
 import { QUICKLY_FOUND } from "../transactions/quickly-found.ts";
-import { skipsEpilogue } from "./epilogues.ts";
 import { SCHEDULES } from "./schedules.ts";
 
 const WITH_BUG = Object.entries(SCHEDULES).flatMap(([name, { finds }]) =>
@@ -15,8 +14,7 @@ const workers = new Workers({ size: 1 });
 afterAll(() => workers[Symbol.dispose]());
 
 async function violationOf(schedule: string, bug?: InjectedBug) {
-  const job = { schedule, bug, skipsEpilogue: skipsEpilogue(SCHEDULES, schedule) };
-  return (await workers.run({ ...job, partitioned: false })).violation;
+  return (await workers.run({ schedule, bug, partitioned: false })).violation;
 }
 
 test.each(Object.keys(SCHEDULES))("the schedule %s holds without an injected bug", async (name) => {

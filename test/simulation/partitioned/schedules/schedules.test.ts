@@ -3,7 +3,6 @@ import { afterAll, expect, test } from "bun:test";
 import type { InjectedBug } from "#core/contracts/injected-bug.ts";
 import { Workers } from "../../command/workers.ts";
 import { CLUSTER_BUGS } from "../../injected-bugs.ts";
-import { skipsEpilogue } from "../../schedules/epilogues.ts";
 import { CLUSTER_SCHEDULES } from "./schedules.ts";
 
 const WITH_BUG = Object.entries(CLUSTER_SCHEDULES).flatMap(([name, { finds }]) =>
@@ -14,8 +13,7 @@ const workers = new Workers({ size: 1 });
 afterAll(() => workers[Symbol.dispose]());
 
 async function violationOf(schedule: string, bug?: InjectedBug) {
-  const job = { schedule, bug, skipsEpilogue: skipsEpilogue(CLUSTER_SCHEDULES, schedule) };
-  return (await workers.run({ ...job, partitioned: true })).violation;
+  return (await workers.run({ schedule, bug, partitioned: true })).violation;
 }
 
 test.each(Object.keys(CLUSTER_SCHEDULES))(
