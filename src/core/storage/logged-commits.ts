@@ -223,6 +223,13 @@ export class LoggedCommits {
     this.#tables.transactions.checkpointIfFull();
   }
 
+  /** Takes an overdue checkpoint up to its next sync, so that writers wait until it has ended. */
+  afterSync(): void {
+    while (this.#checkpointing?.isOverdue && !this.failed && !this.awaitsSync) {
+      this.#advance(this.#checkpointing, 1, true);
+    }
+  }
+
   /** Whether the tables have everything. */
   get checkpointed(): boolean {
     return this.#backlog.empty && this.#checkpointing === undefined;

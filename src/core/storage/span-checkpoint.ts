@@ -67,7 +67,13 @@ export class SpanCheckpoint {
   }
 
   get isLagging(): boolean {
-    return this.lead < -LAG_MAX;
+    return this.lead < -LAG_MAX || this.isOverdue;
+  }
+
+  /** Large records fill a span faster than the schedule expects, and both spans are in memory. */
+  get isOverdue(): boolean {
+    const { log, spanBytesMax } = this.#parts;
+    return log.spanBytes > (1 + LAG_MAX) * spanBytesMax;
   }
 
   get awaitsLog(): boolean {
@@ -80,6 +86,10 @@ export class SpanCheckpoint {
    */
   schedule(recordBytes: number): number {
     const share = CATCH_UP * recordBytes * this.#weightPerByte;
+    if (this.isOverdue) {
+      this.#weightDue += share;
+      return this.#weightDue;
+    }
     const due = Math.min(this.#parts.log.spanBytes * this.#weightPerByte, this.#weightDue + share);
     this.#weightDue = due;
     return Math.min(due, Math.max(this.weightDone + share, due - LAG_MAX * this.#weight));

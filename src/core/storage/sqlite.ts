@@ -247,6 +247,8 @@ class SqliteStorage implements DiskStorage {
   #syncEnded(failure: unknown): void {
     if (this.#closed) return;
     this.#unreported ??= failure;
+    // This precedes the replies that were held back, or the span would grow with each sync.
+    if (this.#connection.current && !this.#damage) this.#quietly(() => this.#logged.afterSync());
     this.#wake();
     this.deferred?.onSyncEnded(toStorageError(failure, this.#opened.path) as Error | undefined);
   }
@@ -370,7 +372,7 @@ class SqliteStorage implements DiskStorage {
     }
   }
 
-  /** Ignores disk errors at shutdown, because the next start recovers from the WAL and the log. */
+  /** Ignores disk errors, for which the next commit or start makes up from the log. */
   #quietly(end: () => void): boolean {
     try {
       end();

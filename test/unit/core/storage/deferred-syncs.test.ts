@@ -113,10 +113,10 @@ describe.if(canEmulate)("the main thread", () => {
     expect(statSync(`${run.disk.directory}/kvnode.db`).size).toBeGreaterThan(80_000);
   });
 
-  test("holds writers back before the log outgrows its limit on a slow disk", () => {
+  test.each([1, 20])("keeps the log small on a slow disk, with %d keys in a commit", (keys) => {
     using run = begin();
-    for (const key of keysOf("k", 150)) {
-      run.commit([key]);
+    for (const prefix of keysOf("k", 300 / keys)) {
+      run.commit(keysOf(`${prefix}-`, keys));
       while (run.node.rows.deferred?.isBehind()) run.thread.run(0);
     }
     for (const log of logsIn(run.disk.directory)) expect(statSync(log).size).toBe(64 * 1024);
