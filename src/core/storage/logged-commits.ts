@@ -25,8 +25,8 @@ const SPAN_BYTES_MIN = 8 * 1024 * 1024;
 const SPAN_BYTES_MAX = 32 * 1024 * 1024;
 /** Urgent commits do no checkpoint work until their span has this size. */
 const URGENT_SPAN_BYTES = 256 * 1024 * 1024;
-/** Two spans are in memory, where small entries take up to twice their size. */
-const SPAN_MEMORY_SHARE = 1 / 64;
+/** Two spans are in memory. A member needs more of that for its links. */
+const SPAN_MEMORY_SHARE = { single: 1 / 32, member: 1 / 64 };
 /** Background steps stay this share of a checkpoint ahead. With more, fewer rows are skipped. */
 const LEAD = 1 / 8;
 /** With less of a lead, they are not keeping up, and short WAL checkpoints would cost too much. */
@@ -35,8 +35,9 @@ const LEAD_MIN = 1 / 32;
 const BACKGROUND_SCALE = 1 / 4;
 
 /** The maximum size of a span in a process with this memory limit. */
-export function spanBytesFor(maxMemoryBytes = Number.POSITIVE_INFINITY): number {
-  return Math.min(URGENT_SPAN_BYTES, Math.floor(SPAN_MEMORY_SHARE * maxMemoryBytes));
+export function spanBytesFor(maxMemoryBytes = Number.POSITIVE_INFINITY, isSingle = false): number {
+  const share = SPAN_MEMORY_SHARE[isSingle ? "single" : "member"];
+  return Math.min(URGENT_SPAN_BYTES, Math.floor(share * maxMemoryBytes));
 }
 
 export class LoggedCommits {

@@ -157,7 +157,8 @@ class SqliteStorage implements DiskStorage {
 
   constructor(opened: Opened) {
     const { path: databasePath, options } = opened;
-    const { spanBytesMax = FLUSHES_DRIVE ? 0 : spanBytesFor(options.maxMemoryBytes) } = options;
+    const { maxMemoryBytes, isSingle } = options;
+    const { spanBytesMax = FLUSHES_DRIVE ? 0 : spanBytesFor(maxMemoryBytes, isSingle) } = options;
     this.#opened = opened;
     removeImage(databasePath);
     const deferral: Deferral = {
