@@ -17,6 +17,8 @@ import { costsOf, type Server, settle } from "./server.ts";
 
 /** A reader without pauses would fit most of its reads between two stalls, and so hide them. */
 const READER_PAUSE_MS = 1;
+/** kvnode checkpoints the rest of its log once a whole second has passed without writes. */
+const CHECKPOINT_AFTER_MS = 2_100;
 
 /** How many new keys each server has received. */
 const addedKeys = new WeakMap<Server, number>();
@@ -29,12 +31,17 @@ export async function measureLoads(run: Run, loads: readonly Load[]): Promise<vo
   for (const load of loads) {
     // Each load has some code of its own to compile.
     for (const server of servers) await drive(run, server, load);
-    await settle(servers);
+    await settleAfter(load, servers);
     for (const [server, round] of alternate(servers, run.rounds)) {
       const at = { scenario: load.title, system: server.system, round };
       run.record(at, await measureRound(run, server, load, servers));
     }
   }
+}
+
+async function settleAfter(load: Load, servers: readonly Server[]): Promise<void> {
+  if (load.newKeys !== undefined) await Bun.sleep(CHECKPOINT_AFTER_MS);
+  await settle(servers);
 }
 
 function caseOf(server: Server, point: Point) {
@@ -88,7 +95,7 @@ async function measureRound(
     return { p50Ms: p50, p99Ms: p99 };
   }
   const { served, servedPerSecond, driverCpuSeconds, durationMs } = await drive(run, server, load);
-  await settle(all);
+  await (server.onBun ? settleAfter(load, all) : settle(all));
   const after = costsOf(server);
   const perRequest = (cost: keyof typeof after) => (after[cost] - before[cost]) / served;
   return {

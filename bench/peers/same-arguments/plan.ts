@@ -70,25 +70,25 @@ export const LOADS = {
     title: "new values of 4 KB",
     configurations: STORES,
     point: { ...MANY, valueBytes: 4_096 },
-    newKeys: 10_000,
+    newKeys: 15_000,
   },
   "100kb": {
     title: "new values of 100 KB",
     configurations: STORES,
     point: { ...MANY, valueBytes: 102_400 },
-    newKeys: 400,
+    newKeys: 600,
   },
   "cache-pipelines": {
     title: "pipelines into a full cache",
     configurations: CACHES,
     point: { ...CACHED, pipeline: 16 },
-    newKeys: 48_000,
+    newKeys: 96_000,
   },
   "cache-writes": {
     title: "SET into a full cache",
     configurations: CACHES,
     point: CACHED,
-    newKeys: 16_000,
+    newKeys: 32_000,
   },
 } as const satisfies Record<string, Load>;
 
