@@ -36,7 +36,7 @@ export const peers = defineSuite({
     "Compares three kvnode nodes with Redis, two replicas and WAIT 1: in memory, on disk, over " +
     "HTTP and with 1 ms between the nodes, in alternating rounds. Takes about half an hour; use " +
     "--only, --systems or --loads for less, and --systems for etcd. --only same-arguments " +
-    "compares one kvnode redis-server with one Redis instead, in about eight minutes.",
+    "compares one kvnode redis-server with one Redis instead, in about 13 minutes.",
   options: OPTIONS,
   check(options) {
     const { memoryKeys, only } = options;
