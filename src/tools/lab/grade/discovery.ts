@@ -19,7 +19,7 @@ export async function startNodes(probe: Probe, quorum: number): Promise<void> {
   probe.healthyWritesMs = [];
   signal.throwIfAborted();
   printNote(`Quorum ${quorum}: waiting for the nodes.`);
-  await system.start(quorum, signal);
+  await probe.timeLimit.excluding(() => system.start(quorum, signal));
 
   const apiDocuments: string[] = [];
   for (const node of [system.leader, ...system.followers]) {
@@ -37,11 +37,12 @@ export async function startNodes(probe: Probe, quorum: number): Promise<void> {
 /** Returns the node's reply to `/openapi.json`. Any reply shows that it is up. */
 export async function awaitNode(probe: Probe, node: Node): Promise<string> {
   let openApi = "";
-  const isUp = await probe.until(probe.options.wait, async () => {
+  async function answers(): Promise<boolean> {
     const reply = await probe.send(node, "GET /openapi.json");
     openApi = reply.text;
     return reply.status > 0 || isCutOff(reply);
-  });
+  }
+  const isUp = await probe.timeLimit.excluding(() => probe.until(probe.options.wait, answers));
   if (isUp) return openApi;
 
   const advice = "Check its port (--leader, --followers), or give it longer (--wait).";

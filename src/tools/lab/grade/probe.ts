@@ -15,8 +15,9 @@ import {
 } from "./exchange.ts";
 import type { Findings } from "./findings.ts";
 import { type Context, type GradeOptions, type System, untestable } from "./system.ts";
+import { TimeLimit } from "./time-limit.ts";
 
-/** Leaves time to clean up within three minutes. Delays above a second extend it. */
+/** The default time limit. Delays above a second extend it. */
 const RUN_MS = 165_000;
 /** The fixed parts of two waits that grow with the system's pace. */
 const STUCK_BASE_MS = 1_000;
@@ -67,6 +68,7 @@ export class Probe {
   readonly findings: Findings;
   /** Aborts when the user stops the run, or at the time limit. */
   readonly signal: AbortSignal;
+  readonly timeLimit: TimeLimit;
   readonly routes: Routes = { write: "", read: "", followerRead: "" };
   /** The quorum of the current round. */
   quorum = 0;
@@ -78,8 +80,8 @@ export class Probe {
     this.options = options;
     this.findings = findings;
     const delaySeconds = Math.ceil(system.delayMs / 1_000);
-    const limitMs = options.timeLimit ?? RUN_MS * delaySeconds;
-    this.signal = AbortSignal.any([signal, AbortSignal.timeout(limitMs)]);
+    this.timeLimit = new TimeLimit(options.timeLimit ?? RUN_MS * delaySeconds);
+    this.signal = AbortSignal.any([signal, this.timeLimit.signal]);
   }
 
   /** The delay, or the slowest healthy write if that is longer. Waits grow with it. */
@@ -259,7 +261,8 @@ export class Probe {
   async #actOnAll(nodes: readonly Node[], action: keyof FaultCommands): Promise<void> {
     const actions = nodes.map((node) => this.system.act(node, action));
     // Throw only after all have ended. Otherwise a thaw could overtake a slow freeze.
-    await Promise.allSettled(actions);
+    const ended = Promise.allSettled(actions);
+    await (action === "start" ? this.timeLimit.excluding(() => ended) : ended);
     await Promise.all(actions);
   }
 }
