@@ -14,6 +14,8 @@ const SEARCH_DEPTH = 4;
 const CANDIDATES_SHOWN = 10;
 
 export type Environment = Record<string, unknown>;
+/** The variables that the grader sets. */
+export type Settings = Readonly<Record<string, string>>;
 
 /** Compose 1 prints ports and volumes as strings, and Compose 2 as objects. */
 export type Port = string | { readonly target: number };
@@ -100,14 +102,15 @@ export function isToolFolder(path: string): boolean {
   return TOOL_FOLDER_NAME.test(basename(path)) || existsSync(join(path, "pyvenv.cfg"));
 }
 
-/** Compose resolves the variables, anchors and relative paths. */
+/** Compose resolves the variables, anchors and relative paths. `variables` override `.env`. */
 export async function readConfig(
   compose: readonly string[],
   { composeFolder: cwd, file }: Submission,
   signal: AbortSignal,
+  variables: Settings = {},
 ): Promise<Config> {
   const fileFlags = file === undefined ? [] : ["-f", file];
   const command = [...compose, ...fileFlags, "config"];
-  const text = await execute("Reading the Compose file", command, { cwd, signal });
+  const text = await execute("Reading the Compose file", command, { cwd, signal, variables });
   return Bun.YAML.parse(text) as Config;
 }

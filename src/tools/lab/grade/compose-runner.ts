@@ -4,7 +4,7 @@ import { rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { printNote, showKey } from "../../cli/io/output.ts";
-import type { Config, Environment } from "./compose-file.ts";
+import { type Config, readConfig, type Settings, type Submission } from "./compose-file.ts";
 import type { Plan } from "./compose-plan.ts";
 import { containerNameOf, type Project, projectOf } from "./compose-project.ts";
 import { execute, type RunOptions, tryExecute } from "./docker.ts";
@@ -23,8 +23,7 @@ interface Setup {
   /** The command that runs Compose, with the flag that names the project. */
   readonly compose: readonly string[];
   readonly project: string;
-  /** The submission's folder. */
-  readonly folder: string;
+  readonly submission: Submission;
   readonly config: Config;
   readonly plan: Plan;
 }
@@ -51,28 +50,39 @@ export class ComposeRunner {
   }
 
   async build(signal: AbortSignal, options?: FolderOptions): Promise<void> {
-    const { images } = this.#saveProject({});
+    const { images } = this.#saveProject(this.#setup.config, {});
     for (const image of images) {
       // After a failed build, there is no image to remove.
       this.#atEnd(() => tryExecute(["docker", "rmi", image]));
     }
     this.#atEnd(async () => {
-      // After Ctrl-C or the time limit has stopped Compose, the engine may still start containers.
+      // After Ctrl-C or a timeout has stopped Compose, the engine may still start containers.
       // A second pass removes those, and only its failure matters.
       await this.#forceDown().catch(() => {});
       await this.#forceDown();
     });
-    printNote(`Building ${showKey(this.#setup.folder)}.`);
+    printNote(`Building ${showKey(this.#setup.submission.folder)}.`);
     const limit = { timeoutMs: options?.buildLimit ?? BUILD_MS_MAX, timeoutAdvice: SLOW_BUILD };
     await this.#compose("The build", ["build", "--force-rm"], { signal, ...limit });
   }
 
   /** Replaces all containers and their data, which may hold the old quorum. */
-  async up(variables: Environment, signal: AbortSignal): Promise<void> {
+  async up(variables: Settings, signal: AbortSignal): Promise<void> {
     if (this.#hasStarted) await this.#down();
     this.#hasStarted = true;
-    this.#saveProject(variables);
+    this.#saveProject(await this.#configWith(variables, signal), variables);
     await this.#compose("Starting the containers", ["up", "--detach", "--no-build"], { signal });
+  }
+
+  /** The file may pass a variable on, as an argument of a command or under another name. */
+  async #configWith(variables: Settings, signal: AbortSignal): Promise<Config> {
+    const { compose, submission, config: built } = this.#setup;
+    const config = await readConfig(compose, submission, signal, variables);
+    // The images are built only once, so their names and arguments must stay the same.
+    for (const [name, { build, image }] of Object.entries(built.services)) {
+      Object.assign(config.services[name] ?? {}, { build, image });
+    }
+    return config;
   }
 
   async #down(): Promise<void> {
@@ -87,8 +97,9 @@ export class ComposeRunner {
   }
 
   /** Each call makes new copies of the mounted files, because the nodes may have changed them. */
-  #saveProject(variables: Environment): Project {
-    const { config, plan, project, folder } = this.#setup;
+  #saveProject(config: Config, variables: Settings): Project {
+    const { plan, project, submission } = this.#setup;
+    const { folder } = submission;
     const copies = join(this.#scratch, unique());
     const rewritten = projectOf(config, plan, { project, folder, copies }, variables);
     writeFileSync(this.#file, JSON.stringify(rewritten.file));

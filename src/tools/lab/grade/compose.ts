@@ -1,7 +1,7 @@
 /** The system under test for a folder: its nodes run in containers, and Docker injects faults. */
 import { UsageError } from "#base/exit-code.ts";
 import type { FaultCommands } from "../prove/injectors.ts";
-import { type Environment, findSubmission, readConfig } from "./compose-file.ts";
+import { findSubmission, readConfig, type Settings } from "./compose-file.ts";
 import { type ComposeNode, type Plan, planOf } from "./compose-plan.ts";
 import { ComposeRunner } from "./compose-runner.ts";
 import { ownDelayMs } from "./compose-variables.ts";
@@ -36,8 +36,7 @@ export async function composeSystem(given: string, context: Context): Promise<Sy
   const config = await readConfig(compose, submission, signal);
   const plan = planOf(config.services ?? {}, options);
 
-  const { folder } = submission;
-  const runner = new ComposeRunner({ compose, project, folder, config, plan }, undo);
+  const runner = new ComposeRunner({ compose, project, submission, config, plan }, undo);
   await runner.build(signal, options);
   const system = new ComposeSystem(runner, plan, context);
   stateAssumptions(plan, system.delayMs, findings);
@@ -147,12 +146,12 @@ class ComposeSystem implements System {
     this.#findings.assume(`They delay each send by 0 to ${this.delayMs} ms (--delay).`, "delay");
   }
 
-  #quorumSetting(quorum: number): Environment {
+  #quorumSetting(quorum: number): Settings {
     const name = this.quorumVariable;
     return name ? { [name]: String(quorum) } : {};
   }
 
-  #delaySettings(): Environment {
+  #delaySettings(): Settings {
     if (this.#plan.delay === undefined) return {};
     const { min, max, suffix } = this.#plan.delay;
     if (this.delayUnit === "unknown") return { [min]: "1", [max]: "2" };

@@ -15,6 +15,8 @@ const LOG_LINES = 10;
 
 export interface RunOptions {
   readonly cwd?: string;
+  /** In addition to the environment of this process. */
+  readonly variables?: Readonly<Record<string, string>>;
   /** Ctrl-C reaches the program only through this signal, because it may be cleaning up. */
   readonly signal?: AbortSignal;
   readonly timeoutMs?: number;
@@ -69,7 +71,7 @@ async function outputOf(what: string, command: string[], options: RunOptions): P
   options.signal?.throwIfAborted();
   const timeout = AbortSignal.timeout(timeoutMs);
   const signal = AbortSignal.any([timeout, options.signal ?? timeout]);
-  const child = attempt(() => spawn(command, signal, options.cwd));
+  const child = attempt(() => spawn(command, signal, options));
   if (child === undefined) {
     throw untestable(`${what} failed: install ${command[0]}, or give --leader URL.`);
   }
@@ -89,11 +91,12 @@ async function outputOf(what: string, command: string[], options: RunOptions): P
   throw untestable(`${what} ${problem}\n${tailOf(output)}`.trim());
 }
 
-function spawn(command: string[], signal: AbortSignal, cwd = process.cwd()) {
+function spawn(command: string[], signal: AbortSignal, options: RunOptions) {
+  const { cwd = process.cwd(), variables } = options;
   return Bun.spawn(command, {
     cwd,
     // Compose files often refer to their own folder as $PWD.
-    env: { ...environmentWithProxies(), PWD: cwd },
+    env: { ...environmentWithProxies(), ...variables, PWD: cwd },
     detached: true,
     signal,
     // A program that handles SIGTERM could wait forever for a build step.
