@@ -103,7 +103,7 @@ test("a build that never ends is stopped, and its page says so", async () => {
   await waitUntil(async () => !(await hasEndlessStep()));
 });
 
-test("Ctrl-C keeps what is done, and no verdict of a changed folder or deleted page", async () => {
+test("Ctrl-C keeps what is done, and the old verdict of a changed folder or deleted page", async () => {
   edit("buggy/Dockerfile", "WORKDIR", `RUN ${ENDLESS_STEP}\nWORKDIR`);
   rmSync(join(cwd, "reports/nested.html"));
   mkdirSync(join(cwd, "added"));
@@ -111,9 +111,11 @@ test("Ctrl-C keeps what is done, and no verdict of a changed folder or deleted p
   await grader.until(hasEndlessStep, { timeoutMs: MINUTES });
   const { code, stdout } = await grader.stop("SIGINT");
   expect(code).toBe(130);
-  const verdicts = { added: "untested", buggy: "not graded", nested: "not graded" };
+  const verdicts = { added: "untested", buggy: "failed", nested: "passed" };
   expect(verdictsIn(stdout)).toEqual(verdicts);
-  expect(read("reports/index.html")).toContain("8 folders: 6 untested, 2 not graded.");
-  expect(existsSync(join(cwd, "reports/buggy.html"))).toBe(false);
+  expect(read("reports/index.html")).toContain(
+    "1 failed, 6 untested, 1 passed. 2 are out of date.",
+  );
+  expect(existsSync(join(cwd, "reports/buggy.html"))).toBe(true);
   await waitUntil(async () => !(await hasEndlessStep()));
 });

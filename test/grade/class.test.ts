@@ -95,6 +95,28 @@ describe.concurrent("kvnode grade with several folders", () => {
     ]);
   });
 
+  test("keeps a grade, and marks it, if Docker is down or nothing can be tested", async () => {
+    const { cwd, grade, read } = classOf(["ana", "bob"]);
+    const args = ["ana", "bob", "--json", "--report", "reports"];
+    await grade(...args);
+    // A real grade would need containers.
+    const passed = read("index.json").replaceAll(/"untested","reason":"[^"]+"/g, '"passed"');
+    writeFileSync(join(cwd, "reports/index.json"), passed);
+    const page = read("ana.html");
+
+    args.push("--time-limit", "10m");
+    await runKvnode(["grade", ...args], { cwd, env: { PATH: newDirectory() } });
+    expect(read("ana.html")).toBe(page);
+    expect(read("index.csv")).toMatch(/"ana","passed".*"The options have changed."/);
+    expect(read("index.html")).toMatch(/2 passed. 2 are out of date.*Out of date/s);
+
+    const { code, stdout } = await grade(...args);
+    const outdated = expect.stringContaining("tested nothing: ana has no Compose file");
+    expect(JSON.parse(stdout).folders[0]).toMatchObject({ verdict: "passed", outdated });
+    expect(read("ana.html")).toMatch(/All required checks pass.*A later attempt/);
+    expect(code).toBe(3);
+  });
+
   test("prints a table without --report", async () => {
     const { cwd, grade } = classOf(["ana"]);
     const { stdout } = await grade("ana", "typo");

@@ -10,11 +10,16 @@ import { isToolFolder } from "../compose-file.ts";
 /** A larger file is represented by its size and time. */
 const READ_BYTES_MAX = 16 * 1024 * 1024;
 
-/** Covers the files, the commit, `settings` and kvnode's version, but not the `reports` folder. */
-export function fingerprintOf(folder: string, settings: object, reports: string): string {
+/** Covers the files, the commit, `settings` and kvnode's release, but not the `reports` folder. */
+export function fingerprintOf(
+  folder: string,
+  settings: object,
+  reports: string,
+  release = version,
+): string {
   const sortedSettings = Object.entries(settings).sort();
   const hash = createHash("sha256");
-  hash.update(JSON.stringify([version, commitOf(folder), sortedSettings]));
+  hash.update(JSON.stringify([release, commitOf(folder), sortedSettings]));
   for (const file of filesIn(folder, reports)) {
     hash.update(JSON.stringify([relative(folder, file), attempt(() => summaryOf(file))]));
   }

@@ -6,10 +6,20 @@ import { printJson, printLine, printNote, showKey } from "../../../cli/io/output
 import { commitOf } from "../commit.ts";
 import { refuseFaultCommands } from "../compose.ts";
 import { findCompose } from "../docker.ts";
-import { EXIT_CODES, reasonOf, runGrade } from "../run.ts";
-import { printOverview, tallyOf, verdictIn } from "./overview.ts";
+import { folderOf } from "../paths.ts";
+import { EXIT_CODES, type Report, reasonOf, runGrade } from "../run.ts";
+import { basisOf } from "./basis.ts";
+import { outdatedOf, printOverview, tallyOf, verdictIn } from "./overview.ts";
 import { ReportDirectory } from "./report-directory.ts";
-import { enroll, folderOf, type Request, type Roster, type Row } from "./roster.ts";
+import {
+  type Basis,
+  dropReplaced,
+  enroll,
+  hasGrade,
+  type Request,
+  type Roster,
+  type Row,
+} from "./roster.ts";
 
 const PLAYGROUND_PAGE = "playground.html";
 /** The estimate for one folder, until one has been tested. */
@@ -31,14 +41,15 @@ export async function gradeClass(
     directory.save(PLAYGROUND_PAGE, Buffer.from(Bun.gunzipSync(await loadPlayground())));
     options = { ...options, playground: PLAYGROUND_PAGE };
   }
-  const roster: Roster = directory?.readRoster() ?? { flags: {}, rows: [] };
+  const roster: Roster = directory?.readRoster(request.folders) ?? { flags: {}, rows: [] };
   const rows = enroll(roster, { ...request, options }, directory?.path);
   for (const row of roster.rows) directory?.review(row);
   directory?.saveIndex(roster);
 
   let problem: string | undefined;
   try {
-    for await (const row of gradeInTurn(queueOf(rows), signal)) {
+    for await (const row of gradeInTurn(queueOf(rows), signal, directory?.path)) {
+      dropReplaced(roster, rows);
       directory?.savePage(row);
       directory?.saveIndex(roster);
     }
@@ -50,7 +61,7 @@ export async function gradeClass(
     if (options.json) printJson({ folders: rows.map(jsonOf), reason: problem });
     else printSummary(rows, options.report);
   }
-  const verdicts = rows.map(verdictIn);
+  const verdicts = rows.map((row) => (row.obstacle ? "untested" : verdictIn(row)));
   const worst = Object.entries(EXIT_CODES).find(([verdict]) => verdicts.includes(verdict));
   return worst?.[1] ?? EXIT.ok;
 }
@@ -61,14 +72,24 @@ export async function gradeClass(
  */
 function queueOf(rows: readonly Row[]): Row[] {
   const ungraded = rows.filter((row) => row.report === undefined);
-  const unsettled = rows.filter((row) => ["undecided", "untested"].includes(verdictIn(row)));
-  const unchanged = rows.length - ungraded.length - unsettled.length;
+  const outdated = rows.filter((row) => row.outdated);
+  const unsettled = rows.filter((row) => isUnsettled(verdictIn(row)));
+  const queue = new Set([...ungraded, ...outdated, ...unsettled]);
+  const unchanged = rows.length - queue.size;
   if (unchanged > 0) printNote(`Skipped ${unchanged} unchanged. Delete a page to grade it again.`);
-  return [...ungraded, ...unsettled];
+  return [...queue];
+}
+
+function isUnsettled(verdict: string): boolean {
+  return verdict === "undecided" || verdict === "untested";
 }
 
 /** Yields each row once it has its report. Throws after Ctrl-C, or if Docker does not work. */
-async function* gradeInTurn(queue: readonly Row[], signal: AbortSignal): AsyncGenerator<Row> {
+async function* gradeInTurn(
+  queue: readonly Row[],
+  signal: AbortSignal,
+  reports: string | undefined,
+): AsyncGenerator<Row> {
   let tested = 0;
   let testedMs = 0;
   for (const [index, row] of queue.entries()) {
@@ -79,24 +100,37 @@ async function* gradeInTurn(queue: readonly Row[], signal: AbortSignal): AsyncGe
       `\nGrading ${showKey(row.name)}: ${index + 1} of ${queue.length}, about ${left} left.`,
     );
 
+    const basis = reports === undefined ? undefined : basisOf(row, reports);
     const startMs = performance.now();
     const { report } = await runGrade(row.target, row.options, signal);
-    if (report.verdict === "untested") {
-      // Without Docker this throws, because that is no result of this folder or the next.
-      await findCompose();
-    } else {
+    // Without Docker this throws, because that is no result of this folder or the next.
+    if (isUnsettled(report.verdict)) await findCompose();
+    if (report.verdict !== "untested") {
       tested++;
       testedMs += performance.now() - startMs;
     }
-    const folder = join(row.name, relative(row.path, row.target));
-    row.report = { ...report, folder, commit: report.commit ?? commitOf(folderOf(row)) };
+    record(row, report, basis);
     printNote(`${showKey(row.name)}: ${report.verdict}. ${report.reason ?? ""}`.trim());
     yield row;
   }
 }
 
+/** An attempt that tested nothing replaces no grade, because a failed download can cause it. */
+function record(row: Row, report: Report, basis: Basis | undefined): void {
+  if (report.verdict === "untested" && hasGrade(row)) {
+    row.obstacle = report.reason;
+    return;
+  }
+  const folder = join(row.name, relative(row.path, row.target));
+  row.report = { ...report, folder, commit: report.commit ?? commitOf(folderOf(row.path)) };
+  row.basis = basis;
+  row.outdated = undefined;
+  row.obstacle = undefined;
+  row.lacksPage = false;
+}
+
 function jsonOf(row: Row): object {
-  return { ...row.report, folder: row.name, verdict: verdictIn(row) };
+  return { ...row.report, folder: row.name, verdict: verdictIn(row), outdated: outdatedOf(row) };
 }
 
 function printSummary(rows: readonly Row[], directory: string | undefined): void {

@@ -17,13 +17,21 @@ export function verdictIn({ report }: Row): string {
   return report?.verdict ?? NOT_GRADED;
 }
 
+/** Why the row's result is out of date, if it is. */
+export function outdatedOf({ outdated, obstacle }: Row): string | undefined {
+  if (obstacle === undefined) return outdated;
+  return `${outdated ?? ""} The last attempt tested nothing: ${firstLineOf(obstacle)}`.trim();
+}
+
 /** Such as `30 folders: 4 failed, 26 passed.` */
 export function tallyOf(rows: readonly Row[]): string {
   const parts = [...Object.keys(EXIT_CODES), NOT_GRADED].flatMap((verdict) => {
     const { length } = rows.filter((row) => verdictIn(row) === verdict);
     return length > 0 ? [`${length} ${verdict}`] : [];
   });
-  return `${count(rows.length, "folder")}: ${parts.join(", ")}.`;
+  const tally = `${count(rows.length, "folder")}: ${parts.join(", ")}.`;
+  const { length } = rows.filter(outdatedOf);
+  return length === 0 ? tally : `${tally} ${length} ${length === 1 ? "is" : "are"} out of date.`;
 }
 
 export function printOverview(rows: readonly Row[]): void {
@@ -32,6 +40,8 @@ export function printOverview(rows: readonly Row[]): void {
 }
 
 function detailsOf(row: Row): string {
+  const outdated = outdatedOf(row);
+  if (outdated) return `Out of date. ${outdated}`;
   const flaws = row.report?.checks.filter(({ result }) => result !== "pass") ?? [];
   const details = flaws.map(({ name, result }) => `${name}: ${result}`);
   return shortReasonOf(row) || [...details, noteCountOf(row)].filter(Boolean).join(", ");
@@ -43,7 +53,7 @@ function noteCountOf({ report }: Row): string {
 }
 
 export function csvOf(rows: readonly Row[]): string {
-  const details = ["reason", "notes", "commit", "date", "page"];
+  const details = ["reason", "notes", "commit", "date", "page", "outdated"];
   const headings = ["folder", "verdict", ...CHECK_NAMES, ...details];
   const records = rows.map((row) => [
     showKey(row.name),
@@ -53,7 +63,8 @@ export function csvOf(rows: readonly Row[]): string {
     row.report?.notes.length,
     row.report?.commit,
     row.report?.date,
-    row.report && row.page,
+    existingPageOf(row),
+    outdatedOf(row),
   ]);
   // Spreadsheets need the byte order mark to read UTF-8, and some split unquoted text at ";".
   return stringify([headings, ...records], { bom: true, quoted: true, escape_formulas: true });
@@ -75,11 +86,21 @@ ${rows.map(rowView).join("\n")}
 
 function rowView(row: Row): string {
   const name = Bun.escapeHTML(showKey(row.name));
-  const link = row.report ? `<a href="${encodeURIComponent(row.page)}">${name}</a>` : name;
+  const page = existingPageOf(row);
+  const link = page ? `<a href="${encodeURIComponent(page)}">${name}</a>` : name;
   const choices = textElement("small", ownChoicesOf(row).join(" "));
   const summary = `<b>${verdictIn(row)}</b> ${textElement("small", noteCountOf(row))}`;
   const verdict = `<td class="${row.report?.verdict ?? "quiet"}">${summary}</td>`;
-  return `<tr><th scope="row">${link} ${choices}</th>${verdict}${resultsView(row)}</tr>`;
+  const cells = `<th scope="row">${link} ${choices}</th>${verdict}${resultsView(row)}`;
+  const outdated = outdatedOf(row);
+  if (outdated === undefined) return `<tr>${cells}</tr>`;
+  const remark = `<b class="undecided">Out of date.</b> ${Bun.escapeHTML(outdated)}`;
+  return `<tr class="stale">${cells}</tr>
+<tr><td></td><td colspan="${CHECK_NAMES.length + 1}">${remark}</td></tr>`;
+}
+
+function existingPageOf({ report, lacksPage, page }: Row): string | undefined {
+  return report && !lacksPage ? page : undefined;
 }
 
 function resultsView(row: Row): string {
@@ -100,8 +121,12 @@ function resultsOf({ report }: Row): string[] {
   return CHECK_NAMES.map((name) => report?.checks.find((it) => it.name === name)?.result ?? "");
 }
 
-/** The first line. The output that follows it is on the folder's page. */
 function shortReasonOf({ report }: Row): string {
-  const [line = ""] = report?.reason?.split("\n") ?? [];
+  return firstLineOf(report?.reason ?? "");
+}
+
+/** The output that follows this line is on the folder's page. */
+function firstLineOf(reason: string): string {
+  const [line = ""] = reason.split("\n");
   return printable(line.replace(/:$/, "."));
 }

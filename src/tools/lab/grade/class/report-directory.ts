@@ -1,13 +1,14 @@
 /** The files of a class. index.json holds the roster, so that the next run can continue. */
-import { existsSync, mkdirSync, readFileSync, realpathSync, rmSync, statSync } from "node:fs";
-import { basename, join } from "node:path";
+import { existsSync, mkdirSync, readFileSync, realpathSync, statSync } from "node:fs";
+import { basename, isAbsolute, join } from "node:path";
 import { attempt } from "#base/attempt.ts";
 import { UsageError } from "#base/exit-code.ts";
 import { replaceFile, writeError } from "../../../cli/io/files.ts";
 import { reportOf } from "../report.ts";
-import { fingerprintOf } from "./fingerprint.ts";
+import { changeOf, withBasis } from "./basis.ts";
+import { followMoves } from "./moves.ts";
 import { csvOf, indexOf } from "./overview.ts";
-import { folderOf, type Roster, type Row } from "./roster.ts";
+import type { Roster, Row } from "./roster.ts";
 
 /** Before the umask. */
 const FILE_MODE = 0o666;
@@ -30,35 +31,45 @@ export class ReportDirectory {
     this.path = realpathSync(given);
   }
 
-  /** Leaves out the folders that no longer exist. Undefined if the file is missing or damaged. */
-  readRoster(): Roster | undefined {
-    return attempt(() => {
-      const { flags, rows }: Roster = JSON.parse(readFileSync(this.#pathOf("index.json"), "utf8"));
-      const kept = rows.filter(({ path, page }) => existsSync(path) && page === basename(page));
-      return { flags: { ...flags }, rows: kept };
-    });
+  /** Looks for moved rows among `folders`. Empty if the file is missing or damaged. */
+  readRoster(folders: readonly string[]): Roster {
+    const roster = attempt(() => this.#parseRoster()) ?? { flags: {}, rows: [] };
+    followMoves(roster, folders, this.path);
+    // The row of a missing folder stays until the user deletes its page too.
+    roster.rows = roster.rows.filter(
+      ({ path, basis, page }) => existsSync(path) || (basis && existsSync(this.#pathOf(page))),
+    );
+    return roster;
   }
 
-  /** Discards the row's report if it is outdated, or if the user has deleted its page. */
+  #parseRoster(): Roster {
+    const text = readFileSync(this.#pathOf("index.json"), "utf8");
+    const { directory, flags, rows }: Roster = JSON.parse(text);
+    const valid = rows.filter(({ path, page }) => isAbsolute(path) && page === basename(page));
+    return { directory, flags: { ...flags }, rows: valid.map(withBasis) };
+  }
+
+  /** Marks the row if its report is out of date, and removes the mark if it no longer is. */
   review(row: Row): void {
-    // Only an untested folder can depend on --build-limit, and that is tried again anyway.
-    const { report, json, buildLimit, ...flags } = row.options;
-    const fingerprint = fingerprintOf(folderOf(row), { ...flags, target: row.target }, this.path);
-    if (fingerprint === row.fingerprint && existsSync(this.#pathOf(row.page))) return;
-    row.fingerprint = fingerprint;
-    row.report = undefined;
-    rmSync(this.#pathOf(row.page), { force: true });
+    if (row.report === undefined) return;
+    row.lacksPage = !existsSync(this.#pathOf(row.page));
+    row.outdated = row.lacksPage ? "Its page was deleted." : changeOf(row, this.path);
+    if (row.outdated === undefined) row.obstacle = undefined;
   }
 
-  savePage({ page, report }: Row): void {
-    if (report) this.save(page, reportOf(report));
+  savePage({ page, report, obstacle, lacksPage }: Row): void {
+    if (report === undefined || lacksPage) return;
+    const notes = [...report.notes];
+    if (obstacle) notes.unshift(`A later attempt to grade this folder tested nothing. ${obstacle}`);
+    this.save(page, reportOf({ ...report, notes }));
   }
 
   /** `problem` says why the run has ended early. */
   saveIndex(roster: Roster, problem?: string): void {
+    // First, because a spreadsheet may have locked the CSV.
+    this.save("index.json", JSON.stringify(roster));
     this.save("index.html", indexOf(roster.rows, problem));
     this.save("index.csv", csvOf(roster.rows));
-    this.save("index.json", JSON.stringify(roster));
   }
 
   /** Synchronous, so that Ctrl-C can't come between the files. */

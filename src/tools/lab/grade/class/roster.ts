@@ -1,12 +1,11 @@
 /** The rows of a class: which folders it has, what they are called, and which flags each gets. */
-import { existsSync, realpathSync, statSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { dirname, relative, resolve } from "node:path";
-import { attempt } from "#base/attempt.ts";
 import { UsageError } from "#base/exit-code.ts";
 import { list } from "#base/words.ts";
 import { printNote, showKey } from "../../../cli/io/output.ts";
 import type { FolderOptions } from "../compose-runner.ts";
-import { isInside } from "../paths.ts";
+import { isFile, isInside, realPath } from "../paths.ts";
 import type { Report } from "../run.ts";
 import { filesIn } from "./fingerprint.ts";
 
@@ -17,9 +16,17 @@ const PAGE_NAME_UNITS_MAX = 64;
 
 export type Flags = Partial<FolderOptions>;
 
+/** What a report is about. */
+export interface Basis {
+  /** Of kvnode. */
+  readonly version: string;
+  readonly settings: object;
+  readonly fingerprint: string;
+}
+
 export interface Row {
   /** The absolute path of the folder or Compose file. */
-  readonly path: string;
+  path: string;
   /** The path without the part that all rows share. */
   name: string;
   /** The file name of its report, which never changes. */
@@ -29,12 +36,19 @@ export interface Row {
   /** The flags that it got when it was graded alone. They override those of the class. */
   ownFlags: Flags;
   options: FolderOptions;
-  /** Of what the report is about. */
-  fingerprint?: string;
   report?: Report | undefined;
+  basis?: Basis | undefined;
+  /** Why the report is out of date. It stays until a newer one replaces it. */
+  outdated?: string | undefined;
+  /** Why a later attempt tested nothing, and so did not replace the grade. */
+  obstacle?: string | undefined;
+  /** Whether the user has deleted the page, which asks for a new grade. */
+  lacksPage?: boolean;
 }
 
 export interface Roster {
+  /** Where the reports were at the last run. */
+  directory?: string | undefined;
   /** The flags of the last run with several folders. */
   flags: Flags;
   rows: Row[];
@@ -57,7 +71,7 @@ export function enroll(roster: Roster, request: Request, reports: string | undef
       : enrollAll(roster, submissionsAmong(request.folders, reports), request);
   for (const row of rows) {
     row.options = { ...request.options, ...row.ownFlags };
-    if (!existsSync(row.target)) row.target = row.path;
+    if (existsSync(row.path) && !existsSync(row.target)) row.target = row.path;
   }
   nameRows(roster.rows);
   roster.rows.sort((one, other) => one.name.localeCompare(other.name, "en", { numeric: true }));
@@ -78,11 +92,23 @@ function enrollOne(roster: Roster, path: string, { options, flags }: Request): R
 
 function enrollAll(roster: Roster, paths: readonly string[], { options, flags }: Request): Row[] {
   const rows = paths.map((path) => rowFor(roster, path, options));
-  // Folders replace an earlier row for one around them, such as that of the whole class.
-  const isReplaced = (row: Row) => paths.some((path) => isInside(path, row.path));
-  roster.rows = roster.rows.filter((row) => rows.includes(row) || !isReplaced(row));
+  dropReplaced(roster, rows);
   roster.flags = flags;
   return rows;
+}
+
+/**
+ * Folders replace an earlier row for one around them, such as that of the whole class. If that row
+ * has a grade, it stays until one of them has a grade too.
+ */
+export function dropReplaced(roster: Roster, rows: readonly Row[]): void {
+  const isReplaced = (old: Row) =>
+    rows.some((row) => isInside(row.path, old.path) && (hasGrade(row) || !hasGrade(old)));
+  roster.rows = roster.rows.filter((row) => rows.includes(row) || !isReplaced(row));
+}
+
+export function hasGrade({ report }: Row): boolean {
+  return report !== undefined && report.verdict !== "untested";
 }
 
 function rowFor(roster: Roster, path: string, options: FolderOptions): Row {
@@ -128,17 +154,4 @@ function freePageFor(name: string, rows: readonly Row[]): string {
   let page = `${stem}.html`;
   for (let copy = 2; taken.includes(page.toLowerCase()); copy++) page = `${stem}-${copy}.html`;
   return page;
-}
-
-/** The folder that holds the row's files, without symbolic links. */
-export function folderOf({ path }: Row): string {
-  return isFile(path) ? dirname(realPath(path)) : realPath(path);
-}
-
-function realPath(path: string): string {
-  return attempt(() => realpathSync(path)) ?? resolve(path);
-}
-
-function isFile(path: string): boolean {
-  return attempt(() => !statSync(path).isDirectory()) ?? false;
 }
