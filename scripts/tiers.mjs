@@ -97,6 +97,7 @@ export const LISTED = {
     "bench/",
     "client/page.test.ts",
     "fuzz/fuzz.test.ts",
+    "grade/stalls.test.ts",
     "libraries/cache-beside-queue.test.ts",
     "process/follow/application.test.ts",
     "process/lessons.test.ts",

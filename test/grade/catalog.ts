@@ -40,6 +40,7 @@ export const SUBMISSIONS = {
   forwards: { program: "node", api: "keys" },
   "delays-on-followers": { program: "node", api: "kv" },
   "value-in-path": { program: "node", api: "path" },
+  "send-deadline": { program: "node", api: "kv", delayMs: 200 },
   "two-phase": { program: "node", design: "two-phase.mjs", api: "write", delayMs: 300 },
   "key-locks": { program: "node", design: "key-locks.mjs", api: "kv", delayMs: 300 },
   heartbeats: { program: "node", design: "heartbeats.mjs", api: "set", delayMs: 300 },
@@ -75,6 +76,7 @@ export const SUBMISSIONS = {
   "counts-failures": { program: "node", api: "kv", fails: ["quorum"] },
   // Its sends have no timeout, so a paused follower never makes one fail.
   "counts-dead-followers": { program: "node", api: "set", fails: ["quorum"] },
+  "counts-slow-failures": { program: "node", api: "set", fails: ["quorum"] },
   "takes-first-results": { program: "node", api: "keys", fails: ["quorum"] },
   "ignores-quorum": { program: "node", api: "set", fails: ["quorum"] },
   // A stopped follower outside the quorum holds up its writes.

@@ -4,7 +4,9 @@
  */
 import { describe, expect, test } from "bun:test";
 import { checkOverlap } from "#tools/lab/grade/concurrency-check.ts";
+import { type Failure, judge, type Observation } from "#tools/lab/grade/evidence.ts";
 import { Findings } from "#tools/lab/grade/findings.ts";
+import { checkKeys } from "#tools/lab/grade/keys-check.ts";
 import { Probe } from "#tools/lab/grade/probe.ts";
 import { runningSystem } from "#tools/lab/grade/system.ts";
 import { checkRefusals } from "#tools/lab/grade/write-checks.ts";
@@ -53,9 +55,65 @@ describe.concurrent("a burst of writes", () => {
 test.concurrent("refusals during stalls leave `writes` undecided", async () => {
   const findings = await findingsOf(checkRefusals, 100, async ({ request, writes, serve }) => {
     if (request.method === "PUT") return writes > 0 ? new Response(null, { status: 503 }) : serve();
-    await Bun.sleep(110);
+    await Bun.sleep(500);
     return serve();
   });
   expect(findings.resultOf("writes")).toBe("undecided");
   expect(findings.summaryOf("writes")).toContain("the machine stalled");
+});
+
+describe.concurrent("a failure", () => {
+  /** No stall of the test's own machine is long enough to explain it. */
+  const FAILURE: Failure = { kind: "fail", what: "a copy was lost", proof: [], stallMs: 16_000 };
+  const DELICATE: Failure = { ...FAILURE, stallMs: 400 };
+  const PASS: Observation = { kind: "pass" };
+
+  /** The last observation repeats. */
+  function findingsAfter(seen: Observation[], behave: Behavior = ({ serve }) => serve()) {
+    const series = async () => (seen.length > 1 ? seen.shift()! : seen[0]!);
+    return findingsOf((probe) => judge(probe, "delivery", series), 100, behave);
+  }
+
+  test("counts if it recurs, even after a series that passed", async () => {
+    const findings = await findingsAfter([DELICATE, PASS, FAILURE, PASS]);
+    expect(findings.resultOf("delivery")).toBe("fail");
+  });
+
+  test("counts at once if no stall could explain it", async () => {
+    const findings = await findingsAfter([{ ...FAILURE, stallMs: Infinity }, PASS]);
+    expect(findings.resultOf("delivery")).toBe("fail");
+  });
+
+  test("is only noted if two more series pass", async () => {
+    const findings = await findingsAfter([DELICATE, PASS]);
+    expect(findings.resultOf("delivery")).toBe("pass");
+    expect(findings.notes).toEqual([expect.stringContaining(FAILURE.what)]);
+  });
+
+  test("is undecided if further series show nothing", async () => {
+    const findings = await findingsAfter([FAILURE, { kind: "unclear" }]);
+    expect(findings.resultOf("delivery")).toBe("undecided");
+    expect(findings.summaryOf("delivery")).toContain("neither repeated this nor passed");
+  });
+
+  test.each([
+    ["the leader stalls", true],
+    ["followers stall", false],
+  ])("is undecided if it recurs while %s, and the grader does not", async (_, atLeader) => {
+    const findings = await findingsAfter([DELICATE], async ({ isLeader, serve }) => {
+      if (isLeader === atLeader) await Bun.sleep(1_000);
+      return serve();
+    });
+    expect(findings.resultOf("delivery")).toBe("undecided");
+    expect(findings.summaryOf("delivery")).toMatch(/a copy was lost.*the machine stalled/);
+  });
+});
+
+test.concurrent("the evidence of `keys` shows the read of the encoded key", async () => {
+  const findings = await findingsOf(checkKeys, 100, ({ request, path, serve }) => {
+    const isLost = request.method === "GET" && path.includes("%2F");
+    return isLost ? new Response(null, { status: 404 }) : serve();
+  });
+  const keys = findings.toGrade("").checks.find(({ name }) => name === "keys");
+  expect(keys?.evidence.at(-1)).toMatch(/^leader: GET \/kv\/\w+%2Fb\n/);
 });

@@ -6,14 +6,21 @@ import {
   type KvnodeProcess,
   startKvnode,
 } from "../support/processes/kvnode-process.ts";
+import { has, succeeds } from "../support/runner/needs.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
 import { SUBMISSIONS, type Submission, type SubmissionName } from "./catalog.ts";
 
-export const PYTHON = process.env.TEST_SUBMISSION_PYTHON ?? "python3";
+const PYTHON = process.env.TEST_SUBMISSION_PYTHON ?? "python3";
 export const FOLDER = join(import.meta.dir, "submissions");
 
 const DELAY_MS = 100;
 const QUORUM = 3;
+
+export function canRun({ program }: Submission): boolean {
+  if (program === "node" || program === "kvnode") return true;
+  const modules = program === "flask" ? "flask" : "aiohttp, fastapi, uvicorn";
+  return has(program, succeeds(PYTHON, "-c", `import ${modules}`));
+}
 
 function commandOf({ program, design = "server.mjs" }: Submission): string[] {
   return {
@@ -138,6 +145,15 @@ export class RunningSubmission implements AsyncDisposable {
   thaw(port: number): void {
     this.#nodes.get(port)?.kill("SIGCONT");
     this.#frozen.delete(port);
+  }
+
+  /** Stops all nodes for a while, but not the grader. Those that it has frozen stay frozen. */
+  async stall(durationMs: number): Promise<void> {
+    for (const node of this.#nodes.values()) node.kill("SIGSTOP");
+    await Bun.sleep(durationMs);
+    for (const [port, node] of this.#nodes) {
+      if (!this.#frozen.has(port)) node.kill("SIGCONT");
+    }
   }
 
   async restart(quorum: number): Promise<void> {

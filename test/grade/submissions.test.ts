@@ -1,11 +1,11 @@
 /** `kvnode grade` finds exactly the bug of each submission. TEST_GRADE_RUNS repeats every run. */
 import { expect, test } from "bun:test";
 import { runKvnode } from "../support/processes/kvnode-process.ts";
-import { has, succeeds } from "../support/runner/needs.ts";
+import { has } from "../support/runner/needs.ts";
 import { byTier } from "../support/runner/tier.ts";
 import { SUBMISSIONS, type Submission, type SubmissionName } from "./catalog.ts";
 import { expectResults } from "./results.ts";
-import { PYTHON, RunningSubmission } from "./running.ts";
+import { canRun, RunningSubmission } from "./running.ts";
 
 const RUNS = Number(process.env.TEST_GRADE_RUNS ?? 1);
 /** The command ends itself within three minutes, and then leaves the remaining checks undecided. */
@@ -19,12 +19,6 @@ const NAMES = byTier<readonly SubmissionName[]>({
 });
 
 const OTHER_QUORUMS = byTier<"restart"[]>({ all: [], long: ["restart"] });
-
-function canRun({ program }: Submission): boolean {
-  if (program === "node" || program === "kvnode") return true;
-  const modules = program === "flask" ? "flask" : "aiohttp, fastapi, uvicorn";
-  return has(program, succeeds(PYTHON, "-c", `import ${modules}`));
-}
 
 /** Each run has its own processes, so that it inherits no keys, backlog or stuck request. */
 async function gradeOnce(name: SubmissionName): Promise<void> {

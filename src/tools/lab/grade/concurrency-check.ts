@@ -1,12 +1,15 @@
 /** Whether a write that waits for its quorum holds up other requests. */
 import { meanOfKth, quantile } from "#base/order-statistic.ts";
 import { duration } from "#base/words.ts";
+import { judge, type Observation } from "./evidence.ts";
 import { isOk, type Node, type Read } from "./exchange.ts";
-import { fresh, type PendingWrite, type Probe, TRIES } from "./probe.ts";
+import { fresh, type PendingWrite, type Probe } from "./probe.ts";
 
 /** How long a write must keep waiting after other requests seem to have overtaken it. */
 const OVERTAKE_MARGIN_MS = 200;
 const BURST_WRITES = 10;
+/** Random delays can make one burst look as if its writes took turns. */
+const BURSTS = 3;
 
 /** What happened to other requests while a write waited for its quorum. */
 type Overtaking =
@@ -14,38 +17,41 @@ type Overtaking =
   | { readonly kind: "read-held-up" | "write-held-up"; readonly proof: Read }
   | { readonly kind: "unclear" };
 
-export async function checkConcurrency(probe: Probe): Promise<void> {
-  const { findings, system } = probe;
+export function checkConcurrency(probe: Probe): Promise<void> {
+  return judge(probe, "concurrency", () => observeWaitingWrite(probe));
+}
+
+async function observeWaitingWrite(probe: Probe): Promise<Observation> {
   const witness = chooseWitness(probe);
-  const paused = system.followers.filter((follower) => follower !== witness);
-  const proofs: Read[] = [];
-  for (let tries = 1; tries <= TRIES; tries++) {
-    const overtaking = await probe.whilePaused(paused, () => tryToOvertake(probe, witness));
-    const blocksReads =
-      overtaking.kind === "read-held-up" && (await readsWithoutQuorum(probe, paused));
-    // A leader that sends writes in batches holds one back, but still serves many at once.
-    if (overtaking.kind === "overtook" || (!blocksReads && (await writesOverlap(probe)))) {
-      findings.pass("concurrency");
-      return;
-    }
-    if (blocksReads || overtaking.kind === "write-held-up") proofs.push(overtaking.proof);
-    // On a slow machine, this raises the limit for the next try.
-    await probe.healthyWrite();
-  }
-  if (proofs.length < TRIES) return;
+  const paused = probe.system.followers.filter((follower) => follower !== witness);
+  const overtaking = await probe.whilePaused(paused, () => tryToOvertake(probe, witness));
+  if (overtaking.kind === "overtook") return { kind: "pass" };
 
   const when = `for ${duration(probe.stuckMs)} while a write to another key waited for its quorum`;
-  const what = proofs[0]?.status
-    ? `a second write was not sent ${when}, and concurrent writes took turns`
-    : `a read was not answered ${when}`;
-  findings.fail("concurrency", what, proofs);
+  // On a slow machine, this raises the limit for the next series.
+  await probe.healthyWrite();
+  if (overtaking.kind === "read-held-up" && (await readsWithoutQuorum(probe, paused))) {
+    const what = `a read was not answered ${when}`;
+    const stallMs = probe.stuckMs / 2;
+    return { kind: "fail", what, proof: [overtaking.proof], stallMs, silencesLeader: true };
+  }
+  if (overtaking.kind !== "write-held-up") return observeOverlap(probe);
+
+  // A leader that sends writes in batches holds one back, but still serves many at once.
+  for (let sent = 0; sent < BURSTS; sent++) {
+    if (await writesOverlap(probe)) return { kind: "pass" };
+  }
+  const what = `a second write was not sent ${when}, and concurrent writes took turns`;
+  return { kind: "fail", what, proof: [overtaking.proof] };
 }
 
 /** For a check that pauses left undecided. At a higher quorum, stalls hide less. */
-export async function checkOverlap(probe: Probe): Promise<void> {
-  for (let tries = 1; tries <= TRIES; tries++) {
-    if (await writesOverlap(probe)) return probe.findings.pass("concurrency");
-  }
+export function checkOverlap(probe: Probe): Promise<void> {
+  return judge(probe, "concurrency", () => observeOverlap(probe));
+}
+
+async function observeOverlap(probe: Probe): Promise<Observation> {
+  return { kind: (await writesOverlap(probe)) ? "pass" : "unclear" };
 }
 
 /** The node that shows how far a write has come. At quorum 1, no follower may keep running. */
@@ -69,12 +75,22 @@ async function tryToOvertake(probe: Probe, witness: Node): Promise<Overtaking> {
   if (overtook) await Bun.sleep(OVERTAKE_MARGIN_MS);
   if (first.hasEnded) return { kind: "unclear" };
   if (overtook) return { kind: "overtook" };
-  if (read.status === 0) return { kind: "read-held-up", proof: read };
+  if (read.status === 0) {
+    const wasStalled = await answersDuring(probe, first);
+    return wasStalled ? { kind: "unclear" } : { kind: "read-held-up", proof: read };
+  }
 
   // Any node may hide a write until it has its quorum, but then it hides the first one too.
   if (!showsFirst) return { kind: "unclear" };
   const copy = await probe.read(witness, second.entry, probe.stuckMs);
   return copy.has === false ? { kind: "write-held-up", proof: copy } : { kind: "unclear" };
+}
+
+/** A leader that has only stalled answers again while the write waits. A blocked one does not. */
+async function answersDuring(probe: Probe, write: PendingWrite): Promise<boolean> {
+  const read = await probe.read(probe.system.leader, fresh(), probe.quietMs);
+  await probe.sleep(OVERTAKE_MARGIN_MS);
+  return read.status > 0 && !write.hasEnded;
 }
 
 /** Whether the write ends, or reaches the witness, before it counts as stuck. */

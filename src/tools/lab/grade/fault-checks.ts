@@ -1,13 +1,21 @@
-/** The checks that stop followers. A failure that rests on time must repeat before it counts. */
+/** The checks that stop followers. */
 import { count, duration } from "#base/words.ts";
 import { printNote } from "../../cli/io/output.ts";
 import { awaitNode } from "./discovery.ts";
+import { judge, type Observation } from "./evidence.ts";
 import { isOk, isRefused, type Node, type Write } from "./exchange.ts";
-import { type Fault, fresh, type Probe, TRIES } from "./probe.ts";
+import { type Fault, fresh, type Probe } from "./probe.ts";
 
 /** Sends to a paused follower can take several writes to fill a pool of threads. */
 const SERIES_WRITES = 10;
 const SERIES_PAUSED_MAX = 2;
+/**
+ * How many times --timeout a write gets while followers are dead. Looking up a dead container's
+ * name can take ten seconds to fail, and may first wait for the lookups of earlier writes.
+ */
+const DEAD_TIMEOUTS = 3;
+/** One refusal may be how the leader learns that a follower is dead. */
+const DEAD_REFUSALS_MIN = 2;
 
 function withStopped(fault: Fault, nodes: readonly Node[]): string {
   const names = nodes.map((node) => node.id);
@@ -24,59 +32,59 @@ export async function checkQuorum(probe: Probe): Promise<void> {
   const orders = quorum === 1 ? [followers] : [followers, followers.toReversed()];
   for (const order of orders) {
     const tooMany = order.slice(0, spareCount + 1);
-    await probe.whilePaused(tooMany, () => expectNoSuccess(probe, "freeze", tooMany, usual));
+    await probe.whilePaused(tooMany, () =>
+      judge(probe, "quorum", () => observeTooFew(probe, "freeze", tooMany, usual)),
+    );
     if (findings.resultOf("quorum") === "fail") return;
 
     if (spareCount === 0) {
       findings.pass("quorum");
       return;
     }
-    const isEnough = await checkQuorumIsEnough(probe, order.slice(0, spareCount));
-    if (!isEnough) return;
+    await judge(probe, "quorum", () => observeExactQuorum(probe, order.slice(0, spareCount)));
+    if (findings.resultOf("quorum") !== "pass") return;
   }
 }
 
 /** Writes while too many followers are stopped. `usual` is a write that has succeeded. */
-async function expectNoSuccess(
+async function observeTooFew(
   probe: Probe,
   fault: Fault,
   stopped: readonly Node[],
   usual: Write,
-): Promise<void> {
-  const { findings, quorum } = probe;
-  const write = await probe.write();
+): Promise<Observation> {
+  const { findings, options, system, quorum } = probe;
+  const timeoutMs = system.delayMs + options.timeout * (fault === "kill" ? DEAD_TIMEOUTS : 1);
+  const write = await probe.write(fresh(), timeoutMs);
+  if (write.status === 0 && fault === "kill") {
+    const reason =
+      `A write got no reply in ${duration(write.tookMs)} ${withStopped(fault, stopped)}, so the ` +
+      "leader may yet count the failed sends. Give its writes a timeout, or raise --timeout.";
+    return { kind: "undecided", reason };
+  }
   if (write.status === 0) findings.assume("A write without a timely reply has failed (--timeout).");
   // A status such as 202 in place of the usual one admits that the quorum was missed.
-  if (!isOk(write) || write.status !== usual.status) return;
+  if (!isOk(write) || write.status !== usual.status) return { kind: "no-failure" };
 
   // A success counts against the leader only if these followers really are stopped.
   await probe.confirmStopped(stopped, probe.stuckMs);
-  const what = `a write succeeded ${withStopped(fault, stopped)}`;
-  findings.fail("quorum", `${what}, so at most ${quorum - 1} confirmed it`, [write]);
+  const when = withStopped(fault, stopped);
+  const what = `a write succeeded ${when}, so at most ${quorum - 1} confirmed it`;
+  return { kind: "fail", what, proof: [write], stallMs: Infinity };
 }
 
-/** Returns whether a write succeeds with exactly a quorum of followers running. */
-async function checkQuorumIsEnough(probe: Probe, paused: readonly Node[]): Promise<boolean> {
-  const { findings } = probe;
-  const tryWrite = () => probe.whilePaused(paused, () => probe.write());
-  const first = await tryWrite();
-  const last = isRefused(first) ? await tryWrite() : first;
-  if (isOk(last)) {
-    findings.pass("quorum");
-    return true;
-  }
-
-  if (isRefused(last)) {
-    blameRefusals(probe, withStopped("freeze", paused), [first, last]);
-  } else {
-    findings.doubt("quorum", `No clear reply ${withStopped("freeze", paused)}. Raise --timeout.`);
-  }
-  return false;
+/** Writes with exactly a quorum of followers running. */
+async function observeExactQuorum(probe: Probe, paused: readonly Node[]): Promise<Observation> {
+  const write = await probe.whilePaused(paused, () => probe.write());
+  if (isOk(write)) return { kind: "pass" };
+  const when = withStopped("freeze", paused);
+  if (isRefused(write)) return needlessRefusals(when, [write]);
+  return { kind: "undecided", reason: `No clear reply ${when}. Raise --timeout.` };
 }
 
-function blameRefusals(probe: Probe, when: string, proof: readonly Write[]): void {
+function needlessRefusals(when: string, proof: readonly Write[]): Observation {
   const what = `writes were refused ${when}, although enough followers were running`;
-  probe.findings.fail("quorum", what, proof, "enough");
+  return { kind: "fail", what, proof, lesson: "enough" };
 }
 
 /** A send to a dead follower fails at once, which is other code than a send that hangs. */
@@ -91,26 +99,28 @@ export async function checkQuorumWithDead(probe: Probe): Promise<void> {
   const lastNeeded = tooMany.slice(0, 1);
   const spare = tooMany.slice(1);
   await probe.during("kill", spare, async () => {
-    if (spare.length > 0) await expectNoRefusals(probe, spare);
-    await probe.during("kill", lastNeeded, () => expectNoSuccess(probe, "kill", tooMany, usual));
+    if (spare.length > 0) await judge(probe, "quorum", () => observeSpareDead(probe, spare));
+    await probe.during("kill", lastNeeded, () =>
+      judge(probe, "quorum", () => observeTooFew(probe, "kill", tooMany, usual)),
+    );
   });
   findings.hasTriedDeadFollowers = true;
   for (const follower of tooMany) await awaitNode(probe, follower);
 }
 
 /** A leader that gives up at a failed send does so only if that send ends early enough. */
-async function expectNoRefusals(probe: Probe, dead: readonly Node[]): Promise<void> {
+async function observeSpareDead(probe: Probe, dead: readonly Node[]): Promise<Observation> {
   const refusals: Write[] = [];
-  while (refusals.length < TRIES) {
-    const series = await findStall(probe, () => probe.write(fresh(), probe.stuckMs));
+  while (refusals.length < DEAD_REFUSALS_MIN) {
+    const series = await findHeldWrite(probe, () => probe.write(fresh(), probe.stuckMs));
     const last = series?.at(-1);
     // A slow write proves nothing here: looking up a dead container's name can take seconds.
-    if (last === undefined || !isRefused(last)) return;
+    if (last === undefined || !isRefused(last)) return { kind: "no-failure" };
     refusals.push(last);
     // The leader may need a moment to notice which followers are left.
     await Bun.sleep(probe.stuckMs);
   }
-  blameRefusals(probe, withStopped("kill", dead), refusals);
+  return needlessRefusals(withStopped("kill", dead), refusals);
 }
 
 export async function checkEarlyAnswer(probe: Probe): Promise<void> {
@@ -118,26 +128,24 @@ export async function checkEarlyAnswer(probe: Probe): Promise<void> {
   const spareCount = system.followers.length - quorum;
   const paused = system.followers.slice(0, Math.min(SERIES_PAUSED_MAX, spareCount));
   if (paused.length === 0 || findings.resultOf("early-answer") === "fail") return;
+  await judge(probe, "early-answer", () => observeSparePaused(probe, paused));
+}
 
+async function observeSparePaused(probe: Probe, paused: readonly Node[]): Promise<Observation> {
   const sendWrite = () => probe.write(fresh(), 2 * probe.stuckMs);
-  for (let tries = 1; tries <= TRIES; tries++) {
-    const stalled = await probe.whilePaused(paused, () => findStall(probe, sendWrite));
-    if (stalled === undefined) {
-      findings.pass("early-answer");
-      return;
-    }
-    if (tries === TRIES) {
-      findings.fail("early-answer", describeStall(probe, paused, stalled), stalled.slice(-2));
-      return;
-    }
-    // The control: on a slow machine, the same series without a fault raises the limit.
-    const stalledWithoutFault = await findStall(probe, () => probe.healthyWrite());
-    if (stalledWithoutFault) return;
-  }
+  const series = await probe.whilePaused(paused, () => findHeldWrite(probe, sendWrite));
+  if (series === undefined) return { kind: "pass" };
+
+  const what = describeHeldWrite(probe, paused, series);
+  const failure = { kind: "fail", what, proof: series.slice(-2) } as const;
+  const stallMs = probe.stuckMs / 2;
+  // The control: on a slow machine, the same series without a fault raises the limit.
+  if (await findHeldWrite(probe, () => probe.healthyWrite())) return { kind: "unclear" };
+  return series.some(isRefused) ? failure : { ...failure, stallMs };
 }
 
 /** Sends a series of writes. If one is slow or refused, returns the series up to that one. */
-async function findStall(
+async function findHeldWrite(
   probe: Probe,
   sendWrite: () => Promise<Write>,
 ): Promise<Write[] | undefined> {
@@ -150,7 +158,11 @@ async function findStall(
   return undefined;
 }
 
-function describeStall(probe: Probe, paused: readonly Node[], series: readonly Write[]): string {
+function describeHeldWrite(
+  probe: Probe,
+  paused: readonly Node[],
+  series: readonly Write[],
+): string {
   const quickCount = series.length - 1;
   const when = quickCount > 0 ? `after ${count(quickCount, "quick write")}, ` : "";
   return (
@@ -162,27 +174,34 @@ function describeStall(probe: Probe, paused: readonly Node[], series: readonly W
 
 /** Only a restart decides: a paused follower gets what it missed from its socket buffers. */
 export async function checkCatchUp(probe: Probe): Promise<void> {
-  const { findings, system, quorum } = probe;
+  const { system, quorum } = probe;
   const follower = system.followers.at(-1);
   if (follower === undefined || quorum === system.followers.length) return;
 
   printNote(`Quorum ${quorum}: restarting a follower.`);
-  const missed = await probe.during("kill", [follower], () => writeAndOutwaitSends(probe));
-  await awaitNode(probe, follower);
-  if (!isOk(missed)) return;
+  let missed: Write | undefined;
+  await judge(probe, "catch-up", async () => {
+    // A further series restarts the follower again, but can look for the same write.
+    missed = await probe.during(
+      "kill",
+      [follower],
+      async () => missed ?? writeAndOutwaitSends(probe),
+    );
+    await awaitNode(probe, follower);
+    return isOk(missed) ? observeCatchUp(probe, follower, missed) : { kind: "no-failure" };
+  });
+}
 
+async function observeCatchUp(probe: Probe, follower: Node, missed: Write): Promise<Observation> {
   // Some followers notice a gap only at the next write.
   await probe.write();
   const waitMs = Math.max(probe.quietMs, probe.options.timeout);
   await probe.gets(follower, missed, waitMs);
   const read = await probe.read(follower, missed);
-  if (read.has) {
-    findings.pass("catch-up");
-  } else if (read.has === false) {
-    const when = `${duration(waitMs)} after its restart`;
-    const what = `${follower.id} missed a write, and lacked it ${when}`;
-    findings.fail("catch-up", what, [missed, read]);
-  }
+  if (read.has) return { kind: "pass" };
+  if (read.has === undefined) return { kind: "no-failure" };
+  const what = `${follower.id} missed a write, and lacked it ${duration(waitMs)} after its restart`;
+  return { kind: "fail", what, proof: [missed, read], stallMs: probe.stuckMs / 2 };
 }
 
 /**

@@ -4,8 +4,8 @@ import CHECKS from "./checks.json";
 import type { Exchange } from "./exchange.ts";
 import LESSONS from "./lessons.json";
 
-type CheckName = keyof typeof CHECKS;
-type LessonName = keyof typeof LESSONS;
+export type CheckName = keyof typeof CHECKS;
+export type LessonName = keyof typeof LESSONS;
 type Result = "pass" | "fail" | "undecided";
 
 interface Finding {
@@ -108,6 +108,10 @@ export class Findings {
     return this.#found.values().some((finding) => finding.lesson === lesson);
   }
 
+  hasFailed(name: CheckName, lesson: LessonName = name): boolean {
+    return this.#found.get(name)?.lesson === lesson;
+  }
+
   pass(name: CheckName): void {
     if (this.#found.has(name)) return;
     this.#found.set(name, { result: "pass", summary: CHECKS[name].passes });
@@ -118,9 +122,8 @@ export class Findings {
     this.#found.set(name, { result: "undecided", summary });
   }
 
-  /** Keeps an earlier failure of the check, unless this one has a different lesson. */
+  /** Only for `judge`, which decides whether the evidence is enough. */
   fail(name: CheckName, what: string, proof: readonly Exchange[], lesson: LessonName = name): void {
-    if (this.#found.get(name)?.lesson === lesson) return;
     this.#found.set(name, {
       result: "fail",
       summary: `At quorum ${this.quorum}, ${what}.`,
@@ -136,7 +139,9 @@ export class Findings {
     this.notes.push(`${subject} not fully tested. ${reason}`);
     if (!isEssential) return;
     this.#interruption ??= `Quorum ${this.quorum} ended early. See the note beside the verdict.`;
-    for (const name of PER_ROUND_CHECKS) this.doubt(name, this.#interruption);
+    for (const name of PER_ROUND_CHECKS) {
+      if (this.resultOf(name) !== "undecided") this.doubt(name, this.#interruption);
+    }
   }
 
   toGrade(playground: string): Grade {

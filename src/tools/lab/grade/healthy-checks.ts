@@ -1,6 +1,7 @@
 /** The checks that compare the replicas of a healthy system. */
 import { maxOf } from "#base/arrays.ts";
 import { duration } from "#base/words.ts";
+import { judge, type Observation } from "./evidence.ts";
 import { type Entry, holds, isOk, type Node, type Read, type Write } from "./exchange.ts";
 import { type Flaw, fresh, type Probe } from "./probe.ts";
 import { untestable } from "./system.ts";
@@ -31,6 +32,20 @@ interface Disagreement extends Flaw {
 
 /** Returns whether fewer than a quorum of followers showed some write right after its success. */
 export async function checkDelivery(probe: Probe, writeCount: number): Promise<boolean> {
+  let showedTooFew = false;
+  await judge(probe, "delivery", async () => {
+    const series = await writeSeries(probe, writeCount);
+    showedTooFew ||= series.showedTooFew;
+    const isOpen = probe.canReadFollowers && !probe.findings.hasFailed("delivery");
+    return isOpen ? observeCopies(probe, series.copies) : { kind: "no-failure" };
+  });
+  return showedTooFew;
+}
+
+async function writeSeries(
+  probe: Probe,
+  writeCount: number,
+): Promise<{ copies: Copy[]; showedTooFew: boolean }> {
   const { system, quorum } = probe;
   const copies: Copy[] = [];
   let showedTooFew = false;
@@ -43,10 +58,7 @@ export async function checkDelivery(probe: Probe, writeCount: number): Promise<b
     // A follower may rightly confirm a write, but hide it until the one before has arrived.
     await Bun.sleep(Math.max(0, system.delayMs - write.tookMs));
   }
-  if (probe.canReadFollowers && probe.findings.resultOf("delivery") !== "fail") {
-    await judgeCopies(probe, copies);
-  }
-  return showedTooFew;
+  return { copies, showedTooFew };
 }
 
 async function writeToLiveLeader(probe: Probe): Promise<Write> {
@@ -57,8 +69,7 @@ async function writeToLiveLeader(probe: Probe): Promise<Write> {
   throw untestable(`The leader stopped answering. Check its log.\n${write.shown}`);
 }
 
-async function judgeCopies(probe: Probe, allCopies: readonly Copy[]): Promise<void> {
-  const { findings } = probe;
+async function observeCopies(probe: Probe, allCopies: readonly Copy[]): Promise<Observation> {
   // A write that did not succeed may have been rolled back.
   const ofSuccesses = allCopies.filter(({ write }) => isOk(write));
   const copies = ofSuccesses.length > 0 ? ofSuccesses : allCopies;
@@ -69,12 +80,10 @@ async function judgeCopies(probe: Probe, allCopies: readonly Copy[]): Promise<vo
     const what =
       `${missing.length} of ${copies.length} copies were still missing ` +
       `after ${duration(probe.quietMs)} without a change`;
-    findings.fail("delivery", what, [lost.write, lost.read]);
-  } else if (missing.length > 0) {
-    findings.doubt("delivery", "Copies are missing, but requests failed. Fix those first.");
-  } else {
-    findings.pass("delivery");
+    return { kind: "fail", what, proof: [lost.write, lost.read] };
   }
+  if (missing.length === 0) return { kind: "pass" };
+  return { kind: "undecided", reason: "Copies are missing, but requests failed. Fix those first." };
 }
 
 async function findMissingCopy(probe: Probe, copy: Copy): Promise<MissingCopy | undefined> {
@@ -86,8 +95,12 @@ async function findMissingCopy(probe: Probe, copy: Copy): Promise<MissingCopy | 
 }
 
 /** A follower may refuse a client's write or forward it, but not keep it to itself. */
-export async function checkLeaderOnly(probe: Probe): Promise<void> {
-  const { findings, system, options } = probe;
+export function checkLeaderOnly(probe: Probe): Promise<void> {
+  return judge(probe, "leader-only", () => observeFollowerWrites(probe));
+}
+
+async function observeFollowerWrites(probe: Probe): Promise<Observation> {
+  const { system, options } = probe;
   for (const follower of system.followers) {
     const write = await probe.write(fresh(), options.timeout, follower);
     if (isOk(write)) await Bun.sleep(probe.paceMs);
@@ -95,12 +108,11 @@ export async function checkLeaderOnly(probe: Probe): Promise<void> {
     const [stray] = await probe.settle([copy], () => findStrayCopy(probe, copy));
     if (stray === undefined) continue;
 
-    if (includesFailedRead(stray.reads)) return;
+    if (includesFailedRead(stray.reads)) return { kind: "no-failure" };
     const what = `${follower.id} kept a client's write that the leader never got`;
-    findings.fail("leader-only", what, [write, ...stray.reads]);
-    return;
+    return { kind: "fail", what, proof: [write, ...stray.reads] };
   }
-  findings.pass("leader-only");
+  return { kind: "pass" };
 }
 
 /** Looks for a write that the follower may have, and the leader may lack. */
@@ -115,7 +127,11 @@ function includesFailedRead(reads: readonly Read[]): boolean {
   return reads.some((read) => read.has === undefined);
 }
 
-export async function checkConvergence(probe: Probe): Promise<void> {
+export function checkConvergence(probe: Probe): Promise<void> {
+  return judge(probe, "convergence", () => observeBursts(probe));
+}
+
+async function observeBursts(probe: Probe): Promise<Observation> {
   const { findings, system, quorum } = probe;
   const dropsSends = findings.resultOf("delivery") === "fail" && quorum < system.followers.length;
   const keyCount = dropsSends ? BURST_KEYS_IF_SENDS_DROP : BURST_KEYS;
@@ -133,17 +149,14 @@ export async function checkConvergence(probe: Probe): Promise<void> {
   const quietMs = probe.quietMs + 2 * slowestMs;
   const compare = (entry: Entry) => findDivergence(probe, entry, writes);
   const [divergence] = await probe.settle(entries, compare, quietMs);
-  if (divergence === undefined) {
-    findings.pass("convergence");
-    return;
-  }
+  if (divergence === undefined) return { kind: "pass" };
 
-  if (!writes.every(isOk) || includesFailedRead(divergence.reads)) return;
+  if (!writes.every(isOk) || includesFailedRead(divergence.reads)) return { kind: "unclear" };
   const what =
     `replicas still differed ${duration(quietMs)} ` +
     `after ${BURST_WRITES} concurrent writes to one key`;
   const proof = divergence.reads.slice(0, DIVERGENT_READS_SHOWN);
-  findings.fail("convergence", what, proof, dropsSends ? "delivery" : "convergence");
+  return { kind: "fail", what, proof, lesson: dropsSends ? "delivery" : "convergence" };
 }
 
 /** The result has the leader's read, and then those that differ from it. */

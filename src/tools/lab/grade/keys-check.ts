@@ -1,12 +1,17 @@
 /** A solution may refuse an awkward key or value, but must return one that it has accepted. */
+import { judge, type Observation } from "./evidence.ts";
 import { type Entry, holds, isOk, type Node, type Read, type Write } from "./exchange.ts";
 import { fresh, type Probe } from "./probe.ts";
 
 const AWKWARD_KEY_ENDINGS = ["/b", " b", "é鍵", "?#%&+"];
 const AWKWARD_VALUES = ['é鍵 "b"\\\n', "b".repeat(2_000)];
 
-export async function checkKeys(probe: Probe): Promise<void> {
-  const { findings, system } = probe;
+export function checkKeys(probe: Probe): Promise<void> {
+  return judge(probe, "keys", () => observeKeys(probe));
+}
+
+async function observeKeys(probe: Probe): Promise<Observation> {
+  const { leader } = probe.system;
   const accepted: Write[] = [];
   for (const entry of awkwardEntries()) {
     const write = await probe.write(entry);
@@ -14,20 +19,23 @@ export async function checkKeys(probe: Probe): Promise<void> {
   }
   const plain = await probe.write();
   // A system that refuses every write has shown nothing about keys.
-  if (accepted.length === 0 && !isOk(plain)) return;
+  if (accepted.length === 0 && !isOk(plain)) return { kind: "no-failure" };
 
+  const showsPlain = await probe.gets(leader, plain);
   const followers = await followersThatGet(probe, plain);
-  for (const node of [system.leader, ...followers]) {
+  for (const node of [leader, ...followers]) {
     for (const write of accepted) {
       const read = await readBack(probe, node, write);
       if (read.has) continue;
-      if (read.status === 0) return;
+      if (read.status === 0) return { kind: "no-failure" };
       const what = `an accepted write could not be read back at ${node.id}`;
-      findings.fail("keys", what, [write, read]);
-      return;
+      const failure = { kind: "fail", what, proof: [write, read] } as const;
+      // A stall can lose a send, but not the copy of a leader that shows a later write.
+      const isCertain = node === leader && read.has === false && showsPlain;
+      return isCertain ? { ...failure, stallMs: Infinity } : failure;
     }
   }
-  findings.pass("keys");
+  return { kind: "pass" };
 }
 
 function awkwardEntries(): Entry[] {
@@ -55,10 +63,10 @@ async function readBack(probe: Probe, node: Node, entry: Entry): Promise<Read> {
   return read;
 }
 
-/** Some routers accept a slash only if it is not encoded. */
+/** Some routers accept a slash only if it is not encoded. If both fail, the usual form counts. */
 async function readInAnyForm(probe: Probe, node: Node, entry: Entry): Promise<Read> {
   const read = await probe.read(node, entry);
   if (read.has || !entry.key.includes("/")) return read;
   const exchange = await probe.send(node, probe.readRequest(node, entry).replace("%2F", "/"));
-  return { ...exchange, has: holds(exchange, entry.value) };
+  return holds(exchange, entry.value) ? { ...exchange, has: true } : read;
 }

@@ -28,9 +28,6 @@ const POLL_MS_MAX = 400;
 /** How long a node must stay silent before the work during its fault begins. */
 const SILENCE_MS = 100;
 
-/** How often a failure that rests on time must repeat before it counts. */
-export const TRIES = 3;
-
 export type Fault = "freeze" | "kill";
 
 export interface PendingWrite {
@@ -74,6 +71,8 @@ export class Probe {
   quorum = 0;
   /** How long each healthy write has taken since the nodes started. */
   healthyWritesMs: number[] = [];
+  /** When the latest fault of each node was undone. Infinity during a fault. */
+  readonly #stoppedUntilMs = new Map<Node, number>();
 
   constructor(system: System, { options, findings, signal }: Context) {
     this.system = system;
@@ -240,14 +239,21 @@ export class Probe {
     if (awake) throw untestable(`${awake.id} did not stop. Check --freeze and --kill.`);
   }
 
+  /** Whether the grader itself has kept the node paused or dead at any moment since then. */
+  wasStoppedSince(node: Node, sinceMs: number): boolean {
+    return (this.#stoppedUntilMs.get(node) ?? 0) > sinceMs;
+  }
+
   /** Runs the work during a fault, and undoes the fault whatever happens. */
   async during<T>(fault: Fault, nodes: readonly Node[], work: () => Promise<T>): Promise<T> {
+    for (const node of nodes) this.#stoppedUntilMs.set(node, Infinity);
     try {
       await this.#actOnAll(nodes, fault);
       await this.confirmStopped(nodes, SILENCE_MS);
       return await work();
     } finally {
       await this.#actOnAll(nodes, fault === "kill" ? "start" : "thaw");
+      for (const node of nodes) this.#stoppedUntilMs.set(node, performance.now());
     }
   }
 

@@ -1,26 +1,28 @@
 /** Whether a healthy system accepts writes: at all, and every time. */
-import { maxOf } from "#base/arrays.ts";
+import { judge, type Observation } from "./evidence.ts";
 import { isOk, isRefused, outcomeOf, type Write } from "./exchange.ts";
-import { fresh, type Probe } from "./probe.ts";
+import type { Probe } from "./probe.ts";
 import { untestable } from "./system.ts";
 
 /** A system keeps refusing writes if it refuses this many of a series. */
 const REFUSALS_MIN = 3;
 const SERIES_WRITES = 40;
-/** A read that takes this long, and half of the delay, shows that the machine has stalled. */
-const STALL_MS_MIN = 100;
-
-const STALLED = "Writes were refused while the machine stalled. Repeat this on an idle machine.";
-
-interface WatchedWrite {
-  readonly write: Write;
-  readonly hasStalled: boolean;
-}
+/** These refusals come from a tight timeout, so half of the delay is a stall, or at least this. */
+const STALL_MS_MIN = 125;
 
 /** Returns whether writes succeed. */
 export async function checkWrites(probe: Probe): Promise<boolean> {
+  let write: Write | undefined;
+  await judge(probe, "writes", async () => {
+    // Only the first series needs to wait for the system to start.
+    write = await (write === undefined ? writeWithRetries(probe) : probe.write());
+    return observeWrite(probe, write);
+  });
+  return write !== undefined && isOk(write);
+}
+
+async function observeWrite(probe: Probe, write: Write): Promise<Observation> {
   const { findings, system } = probe;
-  const write = await writeWithRetries(probe);
   if (outcomeOf(write) === "unclear") {
     const advice = "Check the log, or raise --timeout.";
     throw untestable(`A write got no clear reply. ${advice}\n${write.shown}`);
@@ -35,13 +37,11 @@ export async function checkWrites(probe: Probe): Promise<boolean> {
     throw untestable(`A node stopped answering. Check its log.\n${unanswered.shown}`);
   }
 
-  if (succeeded && read.has) {
-    findings.pass("writes");
-  } else if (findings.resultOf("writes") !== "fail") {
-    const what = succeeded ? "a successful write could not be read" : "every write was refused";
-    findings.fail("writes", `${what}, although all nodes were running`, [write, read]);
-  }
-  return succeeded;
+  if (succeeded && read.has) return { kind: "pass" };
+  // The refusals of an earlier round have the more exact lesson.
+  if (findings.blames("refusals")) return { kind: "no-failure" };
+  const what = succeeded ? "a successful write could not be read" : "every write was refused";
+  return { kind: "fail", what: `${what}, although all nodes were running`, proof: [write, read] };
 }
 
 /** The leader may still be connecting to its followers. Returns the last attempt. */
@@ -60,39 +60,21 @@ export async function writeWithRetries(probe: Probe): Promise<Write> {
  * Follows up on refusals under load, which a correct system may have its reasons for. These
  * writes come one at a time, and each has a key of its own.
  */
-export async function checkRefusals(probe: Probe): Promise<void> {
-  const { findings } = probe;
-  await Bun.sleep(probe.stuckMs);
-  const proof: Write[] = [];
-  let refusals = 0;
-  for (let sent = 1; sent <= SERIES_WRITES; sent++) {
-    const { write, hasStalled } = await writeAndWatchForStalls(probe);
-    if (!isRefused(write)) continue;
-    refusals++;
-    if (!hasStalled) proof.push(write);
-    if (proof.length < REFUSALS_MIN) continue;
-
-    const what = `${refusals} of ${sent} writes were refused, although all nodes were running`;
-    findings.fail("writes", what, proof, "refusals");
-    return;
-  }
-  if (refusals >= REFUSALS_MIN) findings.doubt("writes", STALLED);
+export function checkRefusals(probe: Probe): Promise<void> {
+  return judge(probe, "writes", () => observeRefusals(probe));
 }
 
-/** A stall can make any timeout expire. Reads at all nodes during the write reveal it. */
-async function writeAndWatchForStalls(probe: Probe): Promise<WatchedWrite> {
-  const { leader, followers, delayMs } = probe.system;
-  const stallMs = Math.max(STALL_MS_MIN, delayMs / 2);
-  const pending = probe.beginWrite();
-  let hasStalled = false;
-  do {
-    const reads = await probe.readAll(fresh(), [leader, ...followers]);
-    const slowestMs = maxOf(reads.map((read) => read.tookMs));
-    if (slowestMs > stallMs || reads.some((read) => read.status === 0)) hasStalled = true;
-    // This process can stall too, between the reads.
-    const pauseFromMs = performance.now();
-    await Bun.sleep(stallMs / 4);
-    if (performance.now() - pauseFromMs > stallMs) hasStalled = true;
-  } while (!pending.hasEnded);
-  return { write: await pending.result, hasStalled };
+async function observeRefusals(probe: Probe): Promise<Observation> {
+  await probe.sleep(probe.stuckMs);
+  const proof: Write[] = [];
+  for (let sent = 1; sent <= SERIES_WRITES; sent++) {
+    const write = await probe.write();
+    if (isRefused(write)) proof.push(write);
+    if (proof.length < REFUSALS_MIN) continue;
+
+    const what = `${proof.length} of ${sent} writes were refused, although all nodes were running`;
+    const stallMs = Math.max(STALL_MS_MIN, probe.system.delayMs / 2);
+    return { kind: "fail", what, proof, lesson: "refusals", stallMs };
+  }
+  return { kind: "no-failure" };
 }

@@ -21,14 +21,29 @@ import {
 
 const { VARIANT } = process.env;
 const NEEDED_ACKS = VARIANT === "needs-one-more" ? Math.min(QUORUM + 1, FOLLOWERS.length) : QUORUM;
-const SEND_TIMEOUT_MS = VARIANT === "counts-dead-followers" ? 0 : TIMEOUT_MS;
-const COUNTS_FAILURES = VARIANT === "counts-failures" || VARIANT === "counts-dead-followers";
+const COUNTS_DEAD = VARIANT === "counts-dead-followers" || VARIANT === "counts-slow-failures";
+const SEND_TIMEOUT_MS = COUNTS_DEAD ? 0 : TIMEOUT_MS;
+const COUNTS_FAILURES = VARIANT === "counts-failures" || COUNTS_DEAD;
 const CATCHES_UP = VARIANT !== "no-catch-up" && VARIANT !== "pending-send";
 
 /** How long a write waits for its quorum, including the delay. Most variants set no limit. */
 const WRITE_TIMEOUT_MS = { "short-timeout": 0.6 * MAX_DELAY_MS, "fixed-timeout": 150 }[VARIANT];
 
+/** A send that has not begun by then is given up. Only a stall makes one that late. */
+const SEND_DEADLINE_MS = VARIANT === "send-deadline" ? 5 * MAX_DELAY_MS : Infinity;
+const LOOKUP_MS = 10_000;
+
 let lock = Promise.resolve();
+let lookup;
+
+/** Imitates the lookup of a dead container's name, which first waits for the one in progress. */
+async function failToLookUp() {
+  await lookup;
+  lookup ??= sleep(LOOKUP_MS).then(() => {
+    lookup = undefined;
+  });
+  await lookup;
+}
 
 /**
  * A connection to a stopped container is not refused: it stays pending, and succeeds if the
@@ -54,6 +69,7 @@ async function confirms(follower, entry) {
       : send("POST", url, entry, SEND_TIMEOUT_MS));
     return status === 200;
   } catch {
+    if (VARIANT === "counts-slow-failures") await failToLookUp();
     return COUNTS_FAILURES;
   }
 }
@@ -64,10 +80,11 @@ function replicate(entry) {
   return new Promise((resolve) => {
     let acks = VARIANT === "counts-leader" ? 1 : 0;
     let results = 0;
+    const deadlineMs = Date.now() + SEND_DEADLINE_MS;
     const sends = FOLLOWERS.map(async (follower) => {
       if (VARIANT !== "delays-on-followers") await networkDelay();
       if (VARIANT === "abandons-sends" && acks >= QUORUM) return;
-      if (await confirms(follower, entry)) acks++;
+      if (Date.now() < deadlineMs && (await confirms(follower, entry))) acks++;
       results++;
       if (VARIANT === "takes-first-results" && results === QUORUM) resolve(acks);
       if (acks >= NEEDED_ACKS && VARIANT !== "waits-for-all") resolve(acks);
