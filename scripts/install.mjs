@@ -24,6 +24,8 @@ export function installMissing() {
     const { name, command, args } = packageManager();
     process.stdout.write(`Installing dependencies with ${name} … `);
     run(command, args, `${name} could not install the packages`);
+    // Older versions of Bun write this copy anyway, which would hide later changes of the original.
+    rmSync("bun.lock", { force: true });
     process.stdout.write(`done in ${secondsSince(startedAt)}\n`);
   }
   installBunBinary();
@@ -47,7 +49,8 @@ function npm() {
   const verb = existsSync("node_modules") ? ["install", "--no-save"] : ["ci"];
   const quiet = ["--include=dev", "--no-audit", "--no-fund", "--no-progress", "--loglevel=error"];
   const script = process.env.npm_execpath;
-  return script?.endsWith(".js")
+  // Under `npx bun test`, the current runtime is Bun, which npm does not support.
+  return script?.endsWith(".js") && process.versions.bun === undefined
     ? { command: process.execPath, args: [script, ...verb, ...quiet] }
     : { command: "npm", args: [...verb, ...quiet] };
 }

@@ -8,10 +8,11 @@ import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { runAudit } from "./audit.mjs";
+import { namesFiles } from "./bun-test-arguments.mjs";
 import { runChecks } from "./checks.mjs";
 import { BUN, installMissing } from "./install.mjs";
 import { runInForeground, secondsSince } from "./steps.mjs";
-import { chooseSeed, printTotals, runInParallel, runTests } from "./tests.mjs";
+import { chooseSeed, PREPARED, printTotals, runInParallel, runTests } from "./tests.mjs";
 import { EXTENDED, filesOf, filesWithLinks } from "./tiers.mjs";
 
 const EXECUTABLE = join("dist", "kvnode");
@@ -32,6 +33,7 @@ const TASKS = {
   "test:all": (args) => test("all", args),
   "test:long": (args) => test("long", args),
   "test:lag": testWithLag,
+  "bun-test": testForBun,
   async check() {
     return printTotals([await runChecks()]);
   },
@@ -94,6 +96,38 @@ async function test(name, args) {
   const checks = runChecks({ yields: true, includesSlow: name === "all" });
   const tests = await runInParallel({ name, files, env });
   return printTotals([audit, await checks, tests]);
+}
+
+/**
+ * Continues a `bun test` that bun-test.mjs has handed over. It runs the quick tier, unless the
+ * arguments name files.
+ *
+ * @param {string[]} args for `bun test`
+ */
+async function testForBun(args) {
+  if (namesFiles(args)) return runInForeground(BUN, ["test", ...args], PREPARED);
+  const files = filesOf("quick");
+  console.log(`Running the ${files.length} files of the quick tier, which takes a few minutes.`);
+  console.log("Those in test/smoke start real nodes, including a leader with five followers.");
+  // An executable would miss the changes that --watch sees, and the totals need their own reporter.
+  if (args.some((arg) => /^--(watch|reporter)/.test(arg))) {
+    return testForBun([...args, ...files.map((file) => `./${file}`)]);
+  }
+  if ((await buildIfStale()) !== 0) return printTotals([{ passed: 0, failed: 1, skipped: 0 }]);
+  const env = { KVNODE_BINARY: EXECUTABLE, TEST_TIER: "quick" };
+  const tests = await runInParallel({
+    name: "quick",
+    files,
+    args,
+    env,
+    mayOmitFiles: args.length > 0,
+  });
+  console.log(`Left out, and how to run it:
+  bun run check         types, lint and import rules
+  bun run test:all      ${filesOf("slow").length} slow files and more cases (up to 30 minutes)
+  bun run test:long     ${filesOf("long").length} long files (several hours)
+  bun run test:compose  the containers (needs Docker)`);
+  return printTotals([tests]);
 }
 
 /**

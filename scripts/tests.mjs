@@ -12,6 +12,10 @@ const EXTRA_WORKERS = { quick: 1, slow: 2 };
 const WORKERS_MAX = 8;
 const REPORTS = join("dist", "reports");
 const SLOWEST_SHOWN = 10;
+const EXIT_INTERRUPTED = 130;
+
+/** Tells bun-test.mjs that a task has started this run, so that it is not handed over again. */
+export const PREPARED = { TEST_PREPARED: "1" };
 
 /**
  * Most test code runs too briefly to repay its optimization, and so do the nodes that it starts.
@@ -49,6 +53,7 @@ const FEWER_COLLECTIONS = {
  * @typedef {object} Run
  * @property {string} name of its JUnit report
  * @property {string[]} [files] each of them must report a result
+ * @property {boolean} [mayOmitFiles] lifts that rule, for options such as `--bail`
  * @property {string[]} [args] for `bun test`
  * @property {Record<string, string>} [env]
  */
@@ -67,7 +72,7 @@ export function runInParallel(run) {
     process.env.TEST_WORKERS ?? String(Math.min(WORKERS_MAX, availableParallelism() + extra));
   // Isolation would load and compile the sources again for each of several hundred files.
   const args = ["--only-failures", `--parallel=${workers}`, "--no-isolate"];
-  args.push(`--timings=${writeTimings(run.files ?? [])}`);
+  args.push(`--timings=${writeTimings(run.files ?? [])}`, ...(run.args ?? []));
   const tuning = { ...LATE_JIT, ...FEWER_PAGE_FAULTS, ...FEWER_COLLECTIONS };
   const env = { ...run.env, ...tuning, TEST_WORKERS: workers };
   return runTests({ ...run, args, env });
@@ -92,7 +97,7 @@ function writeTimings(files) {
  *
  * @param {Run} run
  */
-export async function runTests({ name, files = [], args = [], env }) {
+export async function runTests({ name, files = [], mayOmitFiles, args = [], env }) {
   const startedAt = performance.now();
   const report = join(REPORTS, `${name}.xml`);
   mkdirSync(REPORTS, { recursive: true });
@@ -101,10 +106,13 @@ export async function runTests({ name, files = [], args = [], env }) {
   const paths = files.map((file) => `./${file}`);
   const code = await runInForeground(BUN, ["test", ...options, ...args, ...paths], {
     TEST_WORKERS: "1",
+    ...PREPARED,
     ...env,
   });
+  // After Ctrl-C, the files that have not run are no failures.
+  if (code === EXIT_INTERRUPTED) process.exit(code);
   const text = existsSync(report) ? readFileSync(report, "utf8") : "";
-  const failures = failuresOf(text, files);
+  const failures = failuresOf(text, mayOmitFiles ? [] : files);
   // The report also omits errors outside of tests, such as a rejection that nothing handles.
   if (failures.length === 0 && code !== 0) {
     failures.push(`bun test ended with an error outside of any test (exit code ${code})`);
