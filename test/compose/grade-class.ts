@@ -103,7 +103,7 @@ test("a build that never ends is stopped, and its page says so", async () => {
   await waitUntil(async () => !(await hasEndlessStep()));
 });
 
-test("Ctrl-C keeps what is done, and the old verdict of a changed folder or deleted page", async () => {
+test("Ctrl-C keeps what is done, and the grade of a changed folder or deleted page", async () => {
   edit("buggy/Dockerfile", "WORKDIR", `RUN ${ENDLESS_STEP}\nWORKDIR`);
   rmSync(join(cwd, "reports/nested.html"));
   mkdirSync(join(cwd, "added"));

@@ -119,6 +119,14 @@ test("if no likely quorum variable has an effect, it asks for the right one", as
   expect(stderr).toContain("Give --quorum-variable NAME.");
 });
 
+test("a quorum that Compose puts into the command is set there too", async () => {
+  const folder = folderOf("node");
+  edit(join(folder, "plumbing.mjs"), "env.WRITE_QUORUM", "argv[2]");
+  const command = `command: bun server.mjs \${WRITE_QUORUM:-5}`;
+  edit(join(folder, "compose.yaml"), "build: .", `build: .\n    ${command}`);
+  expectResults(await grade(folder), {});
+});
+
 test("a timeout in the code that suits the submission's own delay is not a failure", async () => {
   const folder = folderOf("node");
   // This variant gives up after 150 ms, which is half of the delay that the grader sets at first.

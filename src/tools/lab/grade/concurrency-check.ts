@@ -3,6 +3,7 @@ import { meanOfKth, quantile } from "#base/order-statistic.ts";
 import { duration } from "#base/words.ts";
 import { judge, type Observation } from "./evidence.ts";
 import { isOk, type Node, type Read } from "./exchange.ts";
+import { doubtAboutDelay } from "./latency.ts";
 import { fresh, type PendingWrite, type Probe } from "./probe.ts";
 
 /** How long a write must keep waiting after other requests seem to have overtaken it. */
@@ -40,6 +41,11 @@ async function observeWaitingWrite(probe: Probe): Promise<Observation> {
   // A leader that sends writes in batches holds one back, but still serves many at once.
   for (let sent = 0; sent < BURSTS; sent++) {
     if (await writesOverlap(probe)) return { kind: "pass" };
+  }
+  const doubt = doubtAboutDelay(probe);
+  if (doubt !== undefined) {
+    const reason = `Writes seem to take turns, but only a known delay can prove that. ${doubt}`;
+    return { kind: "undecided", reason };
   }
   const what = `a second write was not sent ${when}, and concurrent writes took turns`;
   return { kind: "fail", what, proof: [overtaking.proof] };

@@ -132,6 +132,11 @@ export class Findings {
     });
   }
 
+  /** Turns a failure into a doubt, which still says what was seen. */
+  withdraw(name: CheckName, reason: string): void {
+    this.#found.set(name, { result: "undecided", summary: `${this.summaryOf(name)} ${reason}` });
+  }
+
   /** Records why a round ended early. Without an essential round, its checks can't pass. */
   interrupt(quorums: readonly number[], reason: string, isEssential: boolean): void {
     const numbers = quorums.join(", ");

@@ -1,5 +1,5 @@
 /** The assignment's experiment: the mean latency of writes, compared with the theory. */
-import { meanOfKth } from "#base/order-statistic.ts";
+import { meanOfKth, quantile } from "#base/order-statistic.ts";
 import { duration } from "#base/words.ts";
 import { isOk, isRefused } from "./exchange.ts";
 import type { Latency } from "./findings.ts";
@@ -11,6 +11,10 @@ const WRITES_PER_CLIENT = 10;
 const SLACK_MS = 2_000;
 /** A lower mean suggests that sends are not delayed, whatever the delay should be. */
 const DELAYED_MEAN_MS_MIN = 10;
+/** A typical write below this share of the theory was not delayed as assumed. */
+const THEORY_SHARE_MIN = 0.25;
+/** What a write may take in addition to the longest delay. */
+const PROCESSING_MS_MAX = 100;
 
 const TOO_SLOW =
   "Sends may be queuing for a pool of threads or connections, or the machine is busy. Both " +
@@ -52,6 +56,19 @@ export async function measureLatency(probe: Probe): Promise<number> {
     theoryMs: meanOfKth(delays, quorum),
   });
   return refusals;
+}
+
+/** Says why the delay does not seem to be in effect, unless the round's healthy writes fit it. */
+export function doubtAboutDelay({ system, quorum, healthyWritesMs }: Probe): string | undefined {
+  const { followers, delayMs } = system;
+  const theoryMs = meanOfKth({ count: followers.length, from: 0, to: delayMs }, quorum);
+  const medianMs = quantile(healthyWritesMs, 0.5);
+  const fits = medianMs >= THEORY_SHARE_MIN * theoryMs && medianMs <= delayMs + PROCESSING_MS_MAX;
+  if (fits) return undefined;
+  return (
+    `A typical write took ${duration(medianMs)}, which does not fit a delay of 0–${delayMs} ms. ` +
+    "Name the delay's variables with --delay-variables MIN,MAX, or state it with --delay."
+  );
 }
 
 /** Explains the first mean that is far from the theory. */

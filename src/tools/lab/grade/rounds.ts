@@ -14,8 +14,9 @@ import { checkConvergence, checkDelivery, checkLeaderOnly } from "./healthy-chec
 import { checkKeys } from "./keys-check.ts";
 import { measureLatency, noteOnLatency } from "./latency.ts";
 import type { Probe } from "./probe.ts";
-import { confirmQuorumVariable } from "./quorum-variable.ts";
+import { QuorumSetting } from "./quorum-setting.ts";
 import { type System, untestable } from "./system.ts";
+import { isOutOfTime, OUT_OF_TIME } from "./time-limit.ts";
 import { checkRefusals, checkWrites } from "./write-checks.ts";
 
 const LOWEST_QUORUM = 1;
@@ -26,7 +27,6 @@ const MIDDLE_QUORUM = 3;
 const THOROUGH_DELIVERY_WRITES = 8;
 const QUICK_DELIVERY_WRITES = 3;
 
-const OUT_OF_TIME = "The grader reached its time limit. Raise it, as in --time-limit 10m.";
 const ONLY_FULL_QUORUM = "A quorum of all followers hides dropped sends. Test a lower one too.";
 const ONLY_PAUSED =
   "The quorum was tested only with paused followers. Dead ones (--kill and --start) would show " +
@@ -39,16 +39,18 @@ const TOO_FEW_COPIES =
 export async function runRounds(probe: Probe): Promise<void> {
   const { system, findings } = probe;
   findings.faults = system.faults;
+  const setting = new QuorumSetting(probe);
   try {
-    await confirmQuorumVariable(probe);
+    await setting.chooseVariable();
   } catch (error) {
     throw isOutOfTime(probe) ? untestable(OUT_OF_TIME) : error;
   }
-  await runEachQuorum(probe);
+  await runEachQuorum(probe, setting);
+  await setting.withdrawUnproven();
   addNotes(probe);
 }
 
-async function runEachQuorum(probe: Probe): Promise<void> {
+async function runEachQuorum(probe: Probe, setting: QuorumSetting): Promise<void> {
   const { system, findings } = probe;
   for (const quorum of system.quorums) {
     const hasTimeLeft = await tryRound(probe, quorum);
@@ -59,8 +61,9 @@ async function runEachQuorum(probe: Probe): Promise<void> {
       findings.notes.push(
         `The checks use the solution's own short delay, because a longer one failed. ${refusal}`,
       );
-      return runEachQuorum(probe);
+      return runEachQuorum(probe, setting);
     }
+    await setting.afterRound();
     if (!hasTimeLeft) return;
   }
 }
@@ -83,10 +86,6 @@ async function tryRound(probe: Probe, quorum: number): Promise<boolean> {
     interrupt(probe, [quorum], error.message, true);
   }
   return true;
-}
-
-function isOutOfTime({ signal }: Probe): boolean {
-  return signal.reason?.name === "TimeoutError";
 }
 
 /** Any other round stops followers only on a suspicion. */

@@ -48,6 +48,8 @@ export interface System {
   readonly followers: readonly Node[];
   /** The quorums to test, in this order. */
   readonly quorums: readonly number[];
+  /** The quorum that a running system has, according to the user. It needs no proof. */
+  readonly statedQuorum?: number;
   /** The faults that `act` can inject and undo: "freeze", "kill", both or none. */
   readonly faults: readonly string[];
   /** The longest replication delay. */
@@ -99,6 +101,7 @@ export function runningSystem(context: Context): System {
     leader,
     followers,
     quorums: restart === undefined ? [quorum] : quorumsFor(followers.length, quorum),
+    statedQuorum: quorum,
     faults,
     delayMs,
     start: createRestarter(quorum, context),

@@ -1,4 +1,11 @@
 /** The time that all checks may take together. Its clock stands still while nodes start. */
+
+export const OUT_OF_TIME = "The grader reached its time limit. Raise it, as in --time-limit 10m.";
+
+export function isOutOfTime({ signal }: { readonly signal: AbortSignal }): boolean {
+  return signal.reason?.name === "TimeoutError";
+}
+
 export class TimeLimit {
   readonly #expiry = new AbortController();
   /** Aborts with a `TimeoutError`. */
