@@ -1,5 +1,6 @@
 # One leader and five followers from one image: docker compose up -d --build
 # With a different write quorum: WRITE_QUORUM=1 docker compose up -d
+# If port 5000 is taken, as by AirPlay on macOS: LEADER_PORT=5100 docker compose up -d --build
 # The data survives docker compose down and up.
 
 x-node: &node
@@ -32,7 +33,7 @@ services:
     build: .
     container_name: kvstore_leader
     volumes: ["leader_data:/data"]
-    ports: ["5000:5000"]
+    ports: ["${LEADER_PORT:-5000}:5000"]
     environment:
       <<: *environment
       ROLE: leader

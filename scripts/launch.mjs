@@ -95,7 +95,7 @@ if (bun === undefined) {
 }
 const child = spawn(bun, [...FLAGS, findProgram(), ...process.argv.slice(2)], {
   stdio: findDescriptors(),
-  env: { ...process.env, KVNODE_CALLED: "npx kvnode" },
+  env: { ...process.env, KVNODE_CALLED: process.argv[1] },
 });
 // The program hides the passwords among its own arguments, but this process has a copy of them.
 if (process.argv.slice(2).some((arg) => /^(redis|valkey)-server$|^[^:]*:.*@/s.test(arg))) {

@@ -1,7 +1,7 @@
 /**
- * How messages refer to settings. Advice must name what its reader can change, and that depends on
- * how the process was configured: MAX_CONNECTIONS is `maxclients` under `kvnode redis-server`. A
- * process has one configuration, so it has one set of terms.
+ * How messages refer to settings and commands. Advice must name what its reader can change or run,
+ * and that depends on how the process was started: MAX_CONNECTIONS is `maxclients` under
+ * `kvnode redis-server`. A process has one configuration, so it has one set of terms.
  *
  * Call these functions when the message is written. A module's constants are computed before the
  * terms are known.
@@ -56,4 +56,27 @@ export function moreMemory(): string {
 
 export function moreProcessMemory(): string {
   return terms.moreProcessMemory();
+}
+
+let program = "kvnode";
+let nodeFlags: readonly string[] = [];
+
+/** Sets the words with which the user runs this program, quoted for a shell. */
+export function useProgram(words: string): void {
+  program = words;
+}
+
+/** Sets the flags that lead a command to this node, or to the node that this process talks to. */
+export function useNodeFlags(flags: readonly string[]): void {
+  nodeFlags = flags;
+}
+
+/** A command that the user can paste, such as `./dist/kvnode cluster`. */
+export function kvnode(...words: readonly string[]): string {
+  return [program, ...words].join(" ");
+}
+
+/** Like `kvnode`, for a command that connects to the node that the message is about. */
+export function kvnodeAtNode(...words: readonly string[]): string {
+  return kvnode(...words, ...nodeFlags);
 }

@@ -54,7 +54,7 @@ describe("a leader that was killed", () => {
     expect(lost.stderr).toContain("kvnode promote --node");
     const { reason } = (await call("GET", `${second.url}/ready`)).body;
     const cause = `Its leader ${group.leader.url} is not responding`;
-    expect(reason).toStartWith(`${cause}: kvnode status shows`);
+    expect(reason).toStartWith(`${cause}: kvnode status --node http`);
     expect(lost.stderr).toContain(`not ready: ${cause}. (reported by follower1, `);
     const leaderless = await on(second, "put", "before", "1");
     expect(leaderless.code).toBe(3);

@@ -104,7 +104,7 @@ describe.each([
       expect([await read(returned, "lost0"), await read(returned, "deleted")]).toEqual([404, 200]);
       const [warning] = (await statusOf(returned)).possibleLoss;
       expect(warning).toContain(`writes to ${LOST.length + 1} keys`);
-      const [, file = ""] = /kvnode import (\S+)$/.exec(warning) ?? [];
+      const [, file = ""] = /kvnode import (\S+) --node \S+$/.exec(warning) ?? [];
       expect(await runKvnode(["import", file, "--node", other.url])).toMatchObject({ code: 0 });
       for (const key of LOST) await untilAllHave([returned], key, 200);
       await untilAllHave([returned], "deleted", 404);

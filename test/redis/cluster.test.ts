@@ -39,8 +39,12 @@ test("with a Redis port, the nodes have no simulated delay unless it is asked fo
 test("ports that overlap, are in use or are out of range are rejected", () => {
   using taken = Bun.listen({ hostname: host, port: freePort(), socket: { data() {} } });
   const port = freePort();
-  expect(() => refuseTakenPorts([{ port, redisPort: port }], host)).toThrow("further apart");
-  expect(() => refuseTakenPorts([{ port, redisPort: taken.port }], host)).toThrow("--redis-port");
+  expect(() => refuseTakenPorts([{ port, redisPort: port }], { host, args: [] })).toThrow(
+    "further apart",
+  );
+  expect(() => refuseTakenPorts([{ port, redisPort: taken.port }], { host, args: [] })).toThrow(
+    "--redis-port",
+  );
   expect(() => plannedPorts({ REDIS_PORT: "65535" })).toThrow("range 1 to 65535");
 });
 

@@ -1,5 +1,6 @@
 /** A worker is ready when a controller has accepted it and its replicas are synced. */
 
+import { kvnodeAtNode } from "#base/terms.ts";
 import type { Readiness } from "../contracts/interfaces/service.ts";
 import { replicasOf } from "../contracts/protocol/assignment.ts";
 import type { Node } from "../replication/node/node.ts";
@@ -46,7 +47,7 @@ export function readinessOf({ node, map, controller, contact }: ReadinessOptions
   if (behind.length === 0) {
     return { ready: true };
   }
-  const advice = how.reason ?? "Run kvnode status to see what they are waiting for.";
+  const advice = how.reason ?? `Run ${kvnodeAtNode("status")} to see what they are waiting for.`;
   const late = `${behind.length} of this worker's replicas are not up to date`;
   const reason = `${late} (partitions ${firstFew(behind)}). ${advice}`;
   return notReady(reason, "recovering", how.reason ? undefined : { behind: true });

@@ -1,6 +1,7 @@
 /** A worker's errors for requests that belong to another worker or that no worker can serve now. */
 
 import { type KvError, refusal } from "#base/errors.ts";
+import { kvnodeAtNode } from "#base/terms.ts";
 import type { Assignment } from "../contracts/protocol/assignment.ts";
 import type { PartitionRoute } from "../routing/topology.ts";
 import type { ControllerContact } from "./heartbeats.ts";
@@ -20,7 +21,7 @@ export function noPrimary(where: PartitionRoute, why: string): KvError {
   return refusal(
     "recovering",
     `Partition ${where.partition} has no available primary (${why}); try again, and run ` +
-      "kvnode status if this persists.",
+      `${kvnodeAtNode("status")} if this persists.`,
     { ...where },
   );
 }

@@ -2,33 +2,35 @@
  * The ways to run kvnode can share a directory without seeing each other's data. A user who starts
  * an empty store beside such data may have meant another command.
  */
+
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { DATA_FOLDER, DATABASE_FILE, GROUP_DIRECTORY } from "#base/data-names.ts";
+import { kvnode } from "#base/terms.ts";
 import { shellWord } from "#base/words.ts";
 
 /** Each way to run kvnode, with a folder in which only it keeps a database. */
 const LAYOUTS = {
-  node: { folder: ".", owner: "a single node", command: "kvnode --data-dir" },
+  node: { folder: ".", owner: "a single node", command: "--data-dir" },
   "redis-server": {
     folder: DATA_FOLDER,
     owner: "a node that replaces Redis",
-    command: "kvnode redis-server --dir",
+    command: "redis-server --dir",
   },
   group: {
     folder: "leader",
     owner: "a group with manual failover",
-    command: "kvnode cluster --data-dir",
+    command: "cluster --data-dir",
   },
   "auto-failover": {
     folder: join(GROUP_DIRECTORY, "worker1"),
     owner: "a group with automatic failover",
-    command: "kvnode cluster --auto-failover --data-dir",
+    command: "cluster --auto-failover --data-dir",
   },
   partitioned: {
     folder: "worker1",
     owner: "a partitioned cluster",
-    command: "kvnode cluster --partitioned --data-dir",
+    command: "cluster --partitioned --data-dir",
   },
 };
 
@@ -43,11 +45,11 @@ export function adviceForOtherData(
   if (found.length === 0 || found.includes(LAYOUTS[kind])) return undefined;
   const uses = found.map(
     ({ owner, command }) =>
-      `To use the data of ${owner}, run \`${command} ${shellWord(directory)}\`.`,
+      `To use the data of ${owner}, run \`${kvnode(command, shellWord(directory))}\`.`,
   );
   return (
     `A new store starts in ${directory}, without the other data there. ${uses.join(" ")} ` +
-    "To copy such data, run `kvnode backup FILE` against its store, and then " +
-    "`kvnode restore FILE` against the new store while that is empty."
+    `To copy such data, run \`${kvnode("backup FILE")}\` against its store, and then ` +
+    `\`${kvnode("restore FILE")}\` against the new store while that is empty.`
   );
 }

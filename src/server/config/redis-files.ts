@@ -1,7 +1,7 @@
 /** Finds the data that Redis has left in a directory. An ordinary node does not load it. */
 import { existsSync } from "node:fs";
 import { resolve } from "node:path";
-import { named } from "#base/terms.ts";
+import { kvnode, named } from "#base/terms.ts";
 import { shellWord } from "#base/words.ts";
 import type { GroupNodeSettings } from "./settings.ts";
 
@@ -13,8 +13,8 @@ export function adviceForRedisFiles(directory: string, url: string): string | un
   const path = redisFileIn(directory);
   if (path === undefined) return undefined;
   return (
-    `${path} holds Redis data, which is not loaded. Load it with \`kvnode import ` +
-    `${shellWord(path)} --node ${shellWord(url)}\`, or run kvnode redis-server instead.`
+    `${path} holds Redis data, which is not loaded. Load it with \`${kvnode("import")} ` +
+    `${shellWord(path)} --node ${shellWord(url)}\`, or run ${kvnode("redis-server")} instead.`
   );
 }
 
@@ -25,7 +25,7 @@ export function unloadedInDataDirectory(settings: GroupNodeSettings): string | u
   if (!path) return undefined;
   return whyNoGroup(
     path,
-    `without ${named("MEMBERS")}, and run \`kvnode import ${shellWord(path)}\``,
+    `without ${named("MEMBERS")}, and run \`${kvnode("import")} ${shellWord(path)}\``,
   );
 }
 

@@ -58,7 +58,7 @@ function whyUnheard({ controllerReason: why, reason }: StatusAnswer<WorkerStatus
 /** Hundreds of partitions may report a loss, so only those that name a file are listed. */
 function lossWarnings(losses: readonly string[]): string[] {
   return losses.map((loss) =>
-    loss.includes("kvnode import")
+    loss.includes(" import ")
       ? `warning: ${loss}`
       : "warning: Acknowledged writes may be lost; see possibleLoss in the worker's /status.",
   );

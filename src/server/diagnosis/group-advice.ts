@@ -1,7 +1,7 @@
 /** The advice for a group. Every command in it succeeds as printed. */
 
 import { maxOf } from "#base/arrays.ts";
-import { named } from "#base/terms.ts";
+import { kvnodeAtNode, named } from "#base/terms.ts";
 import { anyOf, list, nodeAsSubject, nodeInSentence } from "#base/words.ts";
 import type { Note } from "#core/contracts/api/overview.ts";
 import type { LevelStatus, StatusAnswer } from "#core/contracts/api/status.ts";
@@ -32,9 +32,9 @@ const ACCEPT_LOSS = "accept that acknowledged writes may be lost";
 const UNKNOWN_HOSTS =
   "Nodes whose hosts are not found here may be running. If they are containers, run kvnode " +
   "status in one of them before you follow this advice.";
-const CORRECT_LINKS =
+const correctLinks = () =>
   "Writes are refused. Correct or stop the nodes that can't be linked, " +
-  "and run kvnode status again.";
+  `and run ${kvnodeAtNode("status")} again.`;
 
 /**
  * Explains how the group can accept writes again. Returns undefined if it needs no help, or if no
@@ -43,7 +43,7 @@ const CORRECT_LINKS =
 export function recoveryAdvice(group: Group, flags: TlsFlags): Note | undefined {
   const advice = adviceWithoutWaiting(group, flags);
   // That advice takes a silent node for stopped, and responding ones for connected.
-  if (advice !== undefined && refusalsIn(group).length > 0) return note(CORRECT_LINKS);
+  if (advice !== undefined && refusalsIn(group).length > 0) return note(correctLinks());
   const loading = group.members.filter(({ isLoading }) => isLoading).map(({ address }) => address);
   // Forcing now would give up writes that are about to come back.
   const isForced = advice?.commands.some((command) => / --force(-unclean)?$/.test(command));
@@ -54,7 +54,7 @@ export function recoveryAdvice(group: Group, flags: TlsFlags): Note | undefined 
 }
 
 export function waitForLoading(nodes: readonly string[]): string {
-  return `Wait for ${list(nodes)} to finish loading, and run kvnode status again.`;
+  return `Wait for ${list(nodes)} to finish loading, and run ${kvnodeAtNode("status")} again.`;
 }
 
 function adviceWithoutWaiting(group: Group, flags: TlsFlags): Note | undefined {
@@ -76,7 +76,7 @@ function leaderOutOfReach({ members, leader }: Group): Note | undefined {
   const following = members.find(({ status }) => isFollowing(status));
   if (leader !== undefined || following === undefined) return undefined;
   const problem = members.find(({ address }) => address === following.status?.leader)?.problem;
-  return note(problem ?? "A leader has just been elected; run kvnode status again.");
+  return note(problem ?? `A leader has just been elected; run ${kvnodeAtNode("status")} again.`);
 }
 
 /** Only the operator knows which group's data to keep. */
@@ -95,7 +95,7 @@ function withLeader(plan: Recovery, flags: TlsFlags): Note | undefined {
   const { leader, followers, followersLacking } = plan;
   if (followersLacking === 0 || leader.status.ready) return undefined;
   const again = leader.status.automaticFailover
-    ? " If it has stepped down by then, run kvnode status again."
+    ? ` If it has stepped down by then, run ${kvnodeAtNode("status")} again.`
     : "";
   return note(
     `The leader has too few followers to accept writes: ${bringBack(plan, followersLacking)}.` +

@@ -1,5 +1,6 @@
 /** Notes on what needs attention, and the commands that they suggest. */
 
+import { kvnode } from "#base/terms.ts";
 import { count, nodeInSentence, shellWord } from "#base/words.ts";
 import type { Note } from "#core/contracts/api/overview.ts";
 import type { StatusAnswer } from "#core/contracts/api/status.ts";
@@ -65,7 +66,11 @@ export function memberCommand(
 }
 
 function commandAt(target: CommandTarget, words: string): string {
+  return kvnode(words, ...flagsOf(target));
+}
+
+/** Leaves out the flags whose values are empty. */
+export function flagsOf(target: CommandTarget): string[] {
   const names = (["node", "ca", "cert", "key"] as const).filter((name) => target[name]);
-  const flags = names.map((name) => `--${name} ${shellWord(target[name] ?? "")}`);
-  return ["kvnode", words, ...flags].join(" ");
+  return names.map((name) => `--${name} ${shellWord(target[name] ?? "")}`);
 }

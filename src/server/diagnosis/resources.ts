@@ -1,7 +1,7 @@
 /** Warnings about memory, tombstones, disks, stalls, and settings that differ. */
 
 import { maxOf } from "#base/arrays.ts";
-import { named, type SettingKey } from "#base/terms.ts";
+import { kvnodeAtNode, named, type SettingKey } from "#base/terms.ts";
 import { list, nodeInSentence } from "#base/words.ts";
 import type { MemoryStatus } from "#core/contracts/api/memory.ts";
 import type { Note } from "#core/contracts/api/overview.ts";
@@ -103,7 +103,8 @@ function memoryWarning(memory: MemoryStatus): string {
     percentOf({ ...memory, usedBytes: usedBytes - (cacheBytes ?? 0) }) >= 100
       ? `${named("MAX_MEMORY")} is reached, so ${effect}.`
       : `${what} is above ${100 * MEMORY_HIGH}% of ${named("MAX_MEMORY")}; at 100%, ${effect}.`;
-  return `${state} ${refused}Find keys to delete with kvnode usage, or raise the limit.`;
+  const usage = kvnodeAtNode("usage");
+  return `${state} ${refused}Find keys to delete with ${usage}, or raise the limit.`;
 }
 
 export function percentOf({ usedBytes, limitBytes }: MemoryStatus): number {

@@ -1,5 +1,4 @@
 /** How this process starts others: its own command line, a shell, and the proxy variables. */
-import { relative } from "node:path";
 
 /** A compiled executable keeps its modules in an embedded file system. */
 const EMBEDDED = /^(\/\$bunfs\/|[A-Z]:[\\/]~BUN[\\/])/i;
@@ -12,23 +11,21 @@ const NOT_INHERITED = /^--(inspect|no-orphans)/;
 
 export const SHELL = process.platform === "win32" ? ["cmd", "/c"] : ["sh", "-c"];
 
-/** Internal variable. The npm launcher sets it to the command that the user typed. */
+/** Internal variable. The npm launcher sets it to the path by which it was called. */
 export const CALLED = "KVNODE_CALLED";
+
+/** If this variable is set, printed commands begin with its value. */
+export const PROGRAM = "KVNODE_PROGRAM";
+
+export function isCompiled(): boolean {
+  return EMBEDDED.test(Bun.main);
+}
 
 /** The command without its arguments: the executable, or Bun with its flags and the script. */
 export function selfCommand(): readonly string[] {
-  if (EMBEDDED.test(Bun.main)) return [process.execPath];
+  if (isCompiled()) return [process.execPath];
   const flags = process.execArgv.filter((flag) => !NOT_INHERITED.test(flag));
   return [process.execPath, ...flags, Bun.main];
-}
-
-/** The command that a user would type to run this program from the current directory. */
-export function commandForUser(): string {
-  const called = process.env[CALLED];
-  if (called !== undefined) return called;
-  if (!EMBEDDED.test(Bun.main)) return `bun ${relative(process.cwd(), Bun.main)}`;
-  const fromHere = relative(process.cwd(), process.execPath);
-  return fromHere.startsWith("..") ? process.execPath : `./${fromHere}`;
 }
 
 const forgotten = new Map<string, string>();

@@ -6,12 +6,14 @@ import { succeeds } from "#base/attempt.ts";
 import { KvError } from "#base/errors.ts";
 import { CommandEnd, CommandError, EXIT, EXIT_HELP, UsageError } from "#base/exit-code.ts";
 import { hideArguments } from "#base/hide-arguments.ts";
+import { kvnode, useProgram } from "#base/terms.ts";
 import { adviceForArguments } from "#server/config/redis-habits.ts";
 import { quoteGiven, SettingError, withoutPasswords } from "#server/config/setting.ts";
 import packageJson from "../../../package.json" with { type: "json" };
 import { GUARD_ARGUMENT } from "./guard/messages.ts";
 import { handleOutputErrors, printNote } from "./io/output.ts";
 import { CALLED, forgetProxies } from "./process.ts";
+import { ownInvocation, programName } from "./program-name.ts";
 import { addRedisServer, REDIS_SERVER, runAsRedis, type ServeAsRedis } from "./redis-server.ts";
 import { addServe, type Serve } from "./serve.ts";
 
@@ -24,18 +26,18 @@ export interface ProgramParts {
 /** No flag takes a secret, but a URL of etcd or Redis may contain one. Its scheme is optional. */
 const URL_WITH_PASSWORD = /^[^:]*:.*@/s;
 
-const FIRST_STEPS = `
+const firstSteps = () => `
 First steps:
-  kvnode cluster                start a leader and five followers on this machine
-  kvnode put greeting hello     write a key
-  kvnode status                 show all nodes
-  kvnode cluster --partitioned  start a controller and four workers, with a console
-  kvnode serve --help           list every node setting
+  ${kvnode()} cluster                start a leader and five followers on this machine
+  ${kvnode()} put greeting hello     write a key
+  ${kvnode()} status                 show all nodes
+  ${kvnode()} cluster --partitioned  start a controller and four workers, with a console
+  ${kvnode()} serve --help           list every node setting
 
 In place of Redis, at redis://127.0.0.1:6379:
-  kvnode redis-server
+  ${kvnode()} redis-server
       one node, with the arguments, configuration and data files of Redis
-  kvnode cluster --auto-failover --followers 2 --redis-port 6379
+  ${kvnode()} cluster --auto-failover --followers 2 --redis-port 6379
       three nodes with failover and Sentinel mode
   docker compose -f deploy/compose/single.yml up -d --build
       one container for CI, from a clone of the repository
@@ -48,7 +50,7 @@ export function createProgram(serve: Serve): Command {
     .enablePositionalOptions()
     .exitOverride()
     .configureOutput({ outputError: () => {} })
-    .addHelpText("after", FIRST_STEPS + EXIT_HELP);
+    .addHelpText("after", firstSteps() + EXIT_HELP);
   addServe(program, serve);
   addRedisServer(program);
   return program;
@@ -64,6 +66,7 @@ export async function runProgram(parts: ProgramParts, args: readonly string[]): 
   }
   handleOutputErrors();
   forgetProxies(process.env);
+  useProgram(programName(ownInvocation()));
   const program = createProgram(parts.serve);
   const isServe = /^(serve$|redis-server$|--\w)/.test(args[0] ?? "serve");
   const wantsHelp = args.includes("--help") || args.includes("-h");
@@ -95,7 +98,7 @@ function explain(error: unknown, program: Command, args: readonly string[]): num
       .replaceAll("\n", " ");
     const command = program.commands.find((each) => each.name() === args[0]);
     const help = command === undefined ? "--help" : `${command.name()} --help`;
-    const advice = adviceFor(error, args) || ` (see kvnode ${help})`;
+    const advice = adviceFor(error, args) || ` (see ${kvnode(help)})`;
     const startsNodes = /^(serve|cluster)$/.test(command?.name() ?? "serve");
     const isUnknown = /unknownOption|excessArguments/.test(error.code);
     const forRedis = startsNodes && isUnknown ? adviceForArguments(args) : undefined;
@@ -171,7 +174,7 @@ function adviceFor(error: CommanderError, args: readonly string[]): string {
     return ` (${quoteGiven(dashed)} starts with a typographic dash: use ${meant})`;
   }
   if (args[0] === "lock" && error.code === "commander.unknownOption" && !args.includes("--")) {
-    return " (put -- before the command: kvnode lock NAME -- COMMAND)";
+    return ` (put -- before the command: ${kvnode("lock NAME -- COMMAND")})`;
   }
   const takesKeys = KEY_COMMANDS.has(args[0] ?? "");
   if (error.code === "commander.unknownOption") {

@@ -2,6 +2,7 @@
 
 import type { Command } from "commander";
 import { REDIS_VERSION } from "#base/redis-version.ts";
+import { kvnode } from "#base/terms.ts";
 import packageJson from "../../../package.json" with { type: "json" };
 import { onClosedOutput, printLine } from "./io/output.ts";
 import { exampleHelp } from "./options/client-options.ts";
@@ -33,8 +34,8 @@ export function addRedisServer(program: Command): void {
     .addHelpText(
       "after",
       exampleHelp([
-        "kvnode redis-server --port 6379 --dir ./data --appendonly yes",
-        "kvnode redis-server /etc/redis/redis.conf",
+        kvnode("redis-server --port 6379 --dir ./data --appendonly yes"),
+        kvnode("redis-server /etc/redis/redis.conf"),
       ]),
     );
 }

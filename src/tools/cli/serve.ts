@@ -1,8 +1,11 @@
 /** `kvnode serve`, the default command: runs one node. */
 
 import { type Command, Option } from "commander";
+import { withHttps } from "#base/loopback.ts";
+import { kvnode } from "#base/terms.ts";
 import { type ReadSettings, readSettings } from "#server/config/read-settings.ts";
 import { SettingError } from "#server/config/setting.ts";
+import type { CommonSettings } from "#server/config/settings.ts";
 import {
   flagOf,
   SETTINGS,
@@ -11,6 +14,7 @@ import {
   variablesOf,
 } from "#server/config/table.ts";
 import type { OnLinkRules } from "#server/contracts/link-rules.ts";
+import { flagsOf } from "#server/diagnosis/note.ts";
 import { onClosedOutput } from "./io/output.ts";
 import { exampleHelp } from "./options/client-options.ts";
 import { listenToParent } from "./parent.ts";
@@ -40,10 +44,10 @@ export function addServe(program: Command, serve: Serve): void {
     });
   for (const name of settingNames()) addSetting(command, name);
   const examples = exampleHelp([
-    "kvnode serve --host 127.0.0.1 --redis-port 6379 --data-dir ./data",
-    "kvnode serve --role follower --port 5001",
-    "kvnode serve --followers 127.0.0.1:5001,127.0.0.1:5002 --write-quorum 2",
-    "ROLE=leader FOLLOWERS=follower1:5000 WRITE_QUORUM=1 DATA_DIR=data/leader kvnode",
+    kvnode("serve --host 127.0.0.1 --redis-port 6379 --data-dir ./data"),
+    kvnode("serve --role follower --port 5001"),
+    kvnode("serve --followers 127.0.0.1:5001,127.0.0.1:5002 --write-quorum 2"),
+    `ROLE=leader FOLLOWERS=follower1:5000 WRITE_QUORUM=1 DATA_DIR=data/leader ${kvnode()}`,
   ]);
   command.addHelpText(
     "after",
@@ -75,4 +79,11 @@ function addSetting(command: Command, name: SettingName): void {
   for (const alias of aliases) {
     command.addOption(new Option(`${flagOf(alias)} <${placeholder}>`).hideHelp());
   }
+}
+
+/** The flags with which a command reaches this node, for the commands in the node's messages. */
+export function flagsToReach({ port, address, security }: CommonSettings): readonly string[] {
+  // The address of a container means nothing to its host, which publishes the default port.
+  if (port === 0 || port === SETTINGS.PORT.default) return [];
+  return flagsOf({ node: security.tls.TLS_CERT ? withHttps(address) : address });
 }

@@ -1,4 +1,5 @@
 /** `kvnode cluster`: runs a whole cluster on this machine, with each node as a child process. */
+
 import { randomBytes } from "node:crypto";
 import { existsSync } from "node:fs";
 import { rm } from "node:fs/promises";
@@ -6,6 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type Command, Option } from "commander";
 import { UsageError } from "#base/exit-code.ts";
+import { kvnode } from "#base/terms.ts";
 import { FOLLOWERS_MAX } from "#server/config/address.ts";
 import { adviceForOtherData } from "#server/config/other-data.ts";
 import { adviceForRedisFiles } from "#server/config/redis-files.ts";
@@ -15,6 +17,7 @@ import { onClosedOutput, printNote } from "../cli/io/output.ts";
 import { readCluster } from "../cli/nodes/discovery.ts";
 import { NodeClient } from "../cli/nodes/node-client.ts";
 import { addExamples, parseCount } from "../cli/options/client-options.ts";
+import { BLOCKED_PORTS } from "./cluster/blocked-ports.ts";
 import { secureCluster } from "./cluster/cluster-security.ts";
 import { FailoverWatch } from "./cluster/failover-watch.ts";
 import { openGateway } from "./cluster/gateway.ts";
@@ -86,13 +89,13 @@ export function addCluster(program: Command, parts: ClusterParts): void {
       return cluster(flags, parts);
     });
   addExamples(command, [
-    "kvnode cluster",
-    "kvnode cluster --write-quorum 5 --max-delay 20ms",
-    "kvnode cluster --data-dir ./data",
-    "kvnode cluster --auto-failover --followers 2 --redis-port 6379",
-    "kvnode cluster --followers 2 --port 6000 --verbose",
-    "kvnode cluster --partitioned --workers 5 --replicas 2",
-    "kvnode cluster --auto-failover --heartbeat-interval 250ms --heartbeat-timeout 1s",
+    kvnode("cluster"),
+    kvnode("cluster --write-quorum 5 --max-delay 20ms"),
+    kvnode("cluster --data-dir ./data"),
+    kvnode("cluster --auto-failover --followers 2 --redis-port 6379"),
+    kvnode("cluster --followers 2 --port 5100 --verbose"),
+    kvnode("cluster --partitioned --workers 5 --replicas 2"),
+    kvnode("cluster --auto-failover --heartbeat-interval 250ms --heartbeat-timeout 1s"),
   ]);
 }
 
@@ -158,7 +161,12 @@ async function cluster(flags: ClusterFlags, parts: ClusterParts): Promise<void> 
   const temporary = join(tmpdir(), `kvnode-cluster-${randomBytes(6).toString("hex")}`);
   const plan = planOf(flags, parts, temporary);
   const hasGateway = plan.kind === "auto-failover";
-  refuseTakenPorts(hasGateway ? [plan, ...plan.nodes] : plan.nodes, plan.host);
+  const listeners = hasGateway ? [plan, ...plan.nodes] : plan.nodes;
+  refuseTakenPorts(listeners, { host: plan.host, args: process.argv.slice(2) });
+  const blocked = listeners.find(({ port }) => BLOCKED_PORTS.has(port))?.port;
+  if (blocked !== undefined) {
+    printNote(`kvnode cluster: browsers and fetch refuse port ${blocked}; choose another --port.`);
+  }
   // A node warns about its own port, but the gateway is not a node.
   const [warning] = httpOnRedisPort(plan.port, plan.settings.redisPort);
   if (hasGateway && warning) printNote(`kvnode cluster: ${warning}`);

@@ -1,9 +1,11 @@
 /** `kvnode grade`: tests somebody else's solution of the replication assignment, from outside. */
+
 import { statSync } from "node:fs";
 import { type Command, InvalidArgumentError, Option } from "commander";
 import { attempt } from "#base/attempt.ts";
 import { CommandEnd } from "#base/exit-code.ts";
 import { codeOfSignal, stopSignals } from "#base/stop-signals.ts";
+import { kvnode } from "#base/terms.ts";
 import { parseTimeout } from "#server/config/setting.ts";
 import { onClosedOutput, printJson, printNote } from "../cli/io/output.ts";
 import {
@@ -30,18 +32,18 @@ const TIME_LIMIT_MS_MAX = 3_600_000;
 /** A URL, `HOST:PORT` or a port, as opposed to the bare name of a service. */
 const ADDRESS = /:|^\d+$/;
 
-const EXAMPLES = [
-  "kvnode grade ./my-lab --report grade.html",
-  "kvnode grade submissions/* --report reports/",
-  `kvnode grade --write 'POST /save {"k":"{key}","v":"{value}"}' --read '/load/{key}'`,
-  "kvnode grade --leader 8000 --followers 8001,8002,8003,8004,8005 --quorum 3 \\",
+const examples = () => [
+  kvnode("grade ./my-lab --report grade.html"),
+  kvnode("grade submissions/* --report reports/"),
+  kvnode(`grade --write 'POST /save {"k":"{key}","v":"{value}"}' --read '/load/{key}'`),
+  kvnode("grade --leader 8000 --followers 8001,8002,8003,8004,8005 --quorum 3 \\"),
   "    --freeze 'docker pause {node}' --thaw 'docker unpause {node}'",
 ];
 
-const HELP = `
+const help = () => `
 Commands run in a shell. {node} is replaced by follower1, follower2 and so on,
 {host} and {port} by that follower's address.
-${exampleHelp(EXAMPLES)}
+${exampleHelp(examples())}
 Exit codes: 0 if all required checks pass, 1 if one fails, 4 if one is undecided,
 3 if nothing could be tested, and 2 for invalid usage.
 For several folders, it is the first of 1, 3 and 4 that any of them has.`;
@@ -57,7 +59,7 @@ export function addGrade(program: Command, loadPlayground: LoadPlayground): void
   addRunningSystemOptions(command);
   // --help is added later, and would otherwise join the last group.
   command.optionsGroup("Options:");
-  command.addHelpText("after", HELP);
+  command.addHelpText("after", help);
   command.action((folders: string[]) => grade(folders, command, loadPlayground));
 }
 

@@ -1,8 +1,10 @@
 /** `kvnode prove`: runs load and faults against a cluster, then checks for linearizability. */
+
 import { type Command, Option } from "commander";
 import { formatDuration } from "#base/duration.ts";
 import { CommandEnd, CommandError, EXIT, UsageError } from "#base/exit-code.ts";
 import { codeOfSignal, stopSignals } from "#base/stop-signals.ts";
+import { kvnode } from "#base/terms.ts";
 import { duration, list } from "#base/words.ts";
 import { parseTimeout } from "#server/config/setting.ts";
 import { onClosedOutput, printLine, printNote, printTable } from "../cli/io/output.ts";
@@ -79,11 +81,11 @@ export function addProve(program: Command): void {
     )
     .addHelpText("after", COMMANDS);
   addExamples(addNodeOptions(command, TIMEOUT_MS), [
-    "kvnode prove --for 1m --report proof.html",
-    "kvnode prove --lab http://127.0.0.1:5006",
-    "kvnode prove --node http://db1:5000 --kill 'ssh {host} systemctl kill -s KILL kvnode' \\",
+    kvnode("prove --for 1m --report proof.html"),
+    kvnode("prove --lab http://127.0.0.1:5006"),
+    kvnode("prove --node http://db1:5000 --kill 'ssh {host} systemctl kill -s KILL kvnode' \\"),
     "    --start 'ssh {host} systemctl start kvnode'",
-    "kvnode prove --freeze 'docker pause {node}' --thaw 'docker unpause {node}'",
+    kvnode("prove --freeze 'docker pause {node}' --thaw 'docker unpause {node}'"),
   ]);
 }
 

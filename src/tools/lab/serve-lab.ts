@@ -1,7 +1,9 @@
 /** Serves the lab's console from the parent process, so that it stays up when any node fails. */
+
 import { refusal } from "#base/errors.ts";
 import { printNote } from "../cli/io/output.ts";
 import { asFailure } from "../cli/nodes/errors.ts";
+import { BLOCKED_PORTS } from "./cluster/blocked-ports.ts";
 import type { ClusterSecurity } from "./cluster/cluster-security.ts";
 import type { NodePlan } from "./cluster/node-plan.ts";
 import { findTakenPorts } from "./cluster/ports.ts";
@@ -74,6 +76,6 @@ async function route(routes: LabRoutes, request: Request): Promise<Response | un
 function freePortAfter(nodes: readonly NodePlan[]): number | undefined {
   const last = nodes.at(-1)?.port ?? 0;
   return Array.from({ length: PORTS_TRIED }, (_, index) => last + 1 + index)
-    .filter((one) => nodes.every(({ redisPort }) => redisPort !== one))
+    .filter((one) => !BLOCKED_PORTS.has(one) && nodes.every(({ redisPort }) => redisPort !== one))
     .find((one) => one <= 65_535 && findTakenPorts(HOST, [one]).length === 0);
 }

@@ -72,7 +72,7 @@ describe("the command line", () => {
     const script = 'kvnode get "$(printf "caf\\351")"';
     expectExit(await runShell(script), 2, 'The argument "caf\ufffd" is not valid UTF-8');
     // This is how the npm launcher passes the same bytes.
-    const env = { KVNODE_CALLED: "npx kvnode" };
+    const env = { KVNODE_CALLED: "/usr/local/bin/kvnode" };
     expect(await runKvnode(["get", "caf\ufffd"], { env })).toMatchObject({ code: 2 });
   });
 

@@ -3,6 +3,7 @@
  * gives higher ones to outgoing connections. TEST_PORTS, such as `25000-25999`, sets another range
  * for a shared machine.
  */
+import { BLOCKED_PORTS } from "#tools/lab/cluster/blocked-ports.ts";
 import { findTakenPorts } from "#tools/lab/cluster/ports.ts";
 
 export const HOST = "127.0.0.1";
@@ -18,7 +19,7 @@ function ownRange(): readonly [number, number] {
   return [first, first + share];
 }
 
-const given = new Set<number>();
+const unavailable = new Set(BLOCKED_PORTS);
 
 /** An unused port that this process has not returned before. */
 export function freePort(): number {
@@ -30,8 +31,9 @@ export function freePorts(count: number): readonly number[] {
   for (let attempt = 0; attempt < 200; attempt++) {
     const first = LOWEST + Math.floor(Math.random() * (HIGHEST - LOWEST - count));
     const ports = Array.from({ length: count }, (_, index) => first + index);
-    if (ports.some((port) => given.has(port)) || findTakenPorts(HOST, ports).length > 0) continue;
-    for (const port of ports) given.add(port);
+    if (ports.some((port) => unavailable.has(port)) || findTakenPorts(HOST, ports).length > 0)
+      continue;
+    for (const port of ports) unavailable.add(port);
     return ports;
   }
   throw new Error(`found no ${count} free ports between ${LOWEST} and ${HIGHEST}`);

@@ -4,12 +4,14 @@
  *
  * Processes that tests leave running are killed after the last test; a script must stop its own.
  */
+
 import { existsSync, readFileSync } from "node:fs";
 import { resolve } from "node:path";
 import type { FileSink, Subprocess } from "bun";
 import { attempt } from "#base/attempt.ts";
 import type { LinkRule } from "#server/contracts/link-rules.ts";
 import { LINK_RULES, STOP_WITH_STDIN } from "#tools/cli/parent.ts";
+import { PROGRAM } from "#tools/cli/process.ts";
 import { withLag } from "../faults/lagging-follower.ts";
 import { type WaitOptions, waitUntil } from "../runner/wait-until.ts";
 import { asRedisServer } from "./as-redis-server.ts";
@@ -28,6 +30,9 @@ export const LINK_FAULTS = { [STOP_WITH_STDIN]: "1", [LINK_RULES]: "[]" };
 
 /** Among the settings of `startNode`, this runs the node under `kvnode redis-server`. */
 export const AS_REDIS_SERVER = { TEST_REDIS_SERVER: "1" };
+
+/** Printed commands begin with `kvnode`, as for a user who has it on the PATH. */
+const AS_INSTALLED = { [PROGRAM]: "kvnode" };
 
 export interface Launch {
   /** Runs another command instead of the kvnode under test. */
@@ -94,7 +99,7 @@ export function startKvnode(args: readonly string[], launch: Launch = {}): Kvnod
   const errorFile = logFile && `${logFile}.stderr`;
   const child = Bun.spawn([...(launch.command ?? KVNODE_COMMAND), ...args], {
     cwd: launch.cwd ?? ROOT,
-    env: withLag({ ...tuningFor(args, launch.env), PATH, HOME, ...launch.env }),
+    env: withLag({ ...tuningFor(args, launch.env), PATH, HOME, ...AS_INSTALLED, ...launch.env }),
     stdin: launch.stdin === undefined ? noInput : new Blob([launch.stdin]),
     stdout: logFile ? Bun.file(logFile) : "pipe",
     stderr: errorFile ? Bun.file(errorFile) : "pipe",

@@ -1,7 +1,7 @@
 /** The errors that explain why a node has not become leader. */
 
 import { type KvError, refusal } from "#base/errors.ts";
-import { named } from "#base/terms.ts";
+import { kvnodeAtNode, named } from "#base/terms.ts";
 import { anyOf, list } from "#base/words.ts";
 import { howToMove } from "../members.ts";
 
@@ -22,7 +22,7 @@ export function electionInProgress(): KvError {
 export function tookTooLong(): KvError {
   return refusal(
     "recovering",
-    "The election timed out; check kvnode status and this node's log, and try again.",
+    `The election timed out; check ${kvnodeAtNode("status")} and this node's log, and try again.`,
   );
 }
 
@@ -70,7 +70,8 @@ export function tooFewNodes(silent: readonly string[], needed: number): KvError 
   const who = silent.length === 0 ? "the others" : anyOf(silent, Math.max(1, needed));
   return refusal(
     "recovering",
-    `Too few nodes are reachable to elect a leader: start ${who}, or see kvnode status.`,
+    `Too few nodes are reachable to elect a leader: start ${who}, or see ` +
+      `${kvnodeAtNode("status")}.`,
     { missing: silent, needed },
   );
 }
@@ -108,7 +109,7 @@ export function notVoter(): KvError {
 export function superseded(): KvError {
   return refusal(
     "unsafe",
-    "Another election interrupted this one; check kvnode status before you try again.",
+    `Another election interrupted this one; check ${kvnodeAtNode("status")} before you try again.`,
     { missing: [], needed: 0 },
   );
 }
@@ -168,8 +169,8 @@ export function refillInterrupted(node: string, members: readonly string[] = [])
   return refusal(
     "recovering",
     `No new group is created, because ${node} has joined ${group} and still waits for its data. ` +
-      "Start the members that have the data, and check them with kvnode status; to start over " +
-      `without the data, restart ${node} with an empty ${named("DATA_DIR")}.`,
+      `Start the members that have the data, and check them with ${kvnodeAtNode("status")}; ` +
+      `to start over without the data, restart ${node} with an empty ${named("DATA_DIR")}.`,
   );
 }
 

@@ -1,6 +1,6 @@
 /** The errors of a membership change. Except for `unconfirmed`, they mean that nothing changed. */
 import { KvError, refusal } from "#base/errors.ts";
-import { named } from "#base/terms.ts";
+import { kvnodeAtNode, named } from "#base/terms.ts";
 import { type GroupMember, MEMBERS_MAX } from "../../entries/group/membership.ts";
 
 export function nameOf({ name, address }: GroupMember): string {
@@ -8,11 +8,12 @@ export function nameOf({ name, address }: GroupMember): string {
 }
 
 export function memberIsChanging(member: GroupMember): KvError {
+  const list = kvnodeAtNode("member list");
   const message =
     member.role === "joining" || member.role === "voter"
-      ? `${nameOf(member)} is still being added; wait until kvnode member list shows it as a ` +
-        `voter, or cancel that with kvnode member remove ${member.address}.`
-      : `${nameOf(member)} is still being removed; wait until it leaves kvnode member list.`;
+      ? `${nameOf(member)} is still being added; wait until ${list} shows it as a ` +
+        `voter, or cancel that with ${kvnodeAtNode("member remove", member.address)}.`
+      : `${nameOf(member)} is still being removed; wait until it leaves ${list}.`;
   return refusal("change_in_progress", message, { member: member.address });
 }
 
@@ -60,7 +61,7 @@ export function quorumTooHigh(writeQuorum: number, followers: number): KvError {
   return refusal(
     "unsafe",
     `The write quorum of ${writeQuorum} would exceed the remaining followers; lower it first ` +
-      `with kvnode quorum ${followers}.`,
+      `with ${kvnodeAtNode(`quorum ${followers}`)}.`,
   );
 }
 
@@ -95,8 +96,8 @@ export function unconfirmed(code: "quorum_timeout" | "leader_changed"): KvError 
   return new KvError({
     code,
     message:
-      "The change is not confirmed yet and may still take effect; check kvnode member list, or " +
-      "repeat the request.",
+      "The change is not confirmed yet and may still take effect; check " +
+      `${kvnodeAtNode("member list")}, or repeat the request.`,
     outcome: "indeterminate",
   });
 }

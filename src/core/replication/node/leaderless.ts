@@ -6,7 +6,7 @@
  * because a group stores its members' addresses. Only the follower can detect that case.
  */
 
-import { named } from "#base/terms.ts";
+import { kvnodeAtNode, named } from "#base/terms.ts";
 import type { Cause } from "../../contracts/api/status.ts";
 import type { GroupRecord } from "../../contracts/protocol/group-record.ts";
 import { configuredMembers, howToMove } from "../members.ts";
@@ -79,6 +79,6 @@ export function whyLeaderless({ address, leaderAddress, record }: LeaderlessStat
   }
   const leader =
     leaderAddress === null ? "No leader is known" : `Its leader ${leaderAddress} is not responding`;
-  const reason = `${leader}: kvnode status shows which nodes to start or promote.`;
+  const reason = `${leader}: ${kvnodeAtNode("status")} shows which nodes to start or promote.`;
   return { reason, summary: `${leader}.` };
 }

@@ -11,7 +11,7 @@
 import { type Cancel, type Clock, poll } from "#base/clock.ts";
 import type { Logger } from "#base/logging/log.ts";
 import { isLoopback, isSamePlace, withHttps } from "#base/loopback.ts";
-import { named } from "#base/terms.ts";
+import { kvnode, named } from "#base/terms.ts";
 import type { StateMessage } from "../../contracts/protocol/messages.ts";
 import { memberAt } from "../../entries/group/membership.ts";
 import { dialLink } from "../../links/handshake.ts";
@@ -343,7 +343,7 @@ function whyNotMember(reply: StateMessage, parts: MembershipCheckParts): Explana
     const advice = `set ${named("ADDRESS")} to the URL at which they can reach it`;
     return { reason: `${verdict}. To join it, first ${advice}.` };
   }
-  const command = `kvnode member add ${address} --node ${leader}`;
+  const command = kvnode(`member add ${address} --node ${leader}`);
   const reason = `${verdict}. To join it, run: ${overTls ? withHttps(command) : command}`;
   return { reason, summary: `${verdict}.`, joinAt: leader };
 }

@@ -3,7 +3,8 @@
  * committed writes that the new one lacks, it saves them to a file first and warns the operator.
  */
 
-import { count } from "#base/words.ts";
+import { kvnodeAtNode } from "#base/terms.ts";
+import { count, shellWord } from "#base/words.ts";
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
 import { type DraftFile, StorageError } from "../../contracts/interfaces/storage.ts";
 import type { Entry } from "../../entries/formats/entry.ts";
@@ -161,7 +162,8 @@ export class LostWrites {
         libraries += missing.filter(({ key }) => isLibraryKey(key)).length;
       }
       const path = file.finish();
-      const advice = `They are saved in ${path}; review them, then run: kvnode import ${path}`;
+      const command = kvnodeAtNode("import", shellWord(path));
+      const advice = `They are saved in ${path}; review them, then run: ${command}`;
       this.#warn(rescue, describe(total - libraries, libraries), advice);
     } finally {
       file.close();

@@ -1,7 +1,7 @@
 /** A group as a cluster with one partition. */
 import { KvError, refusal } from "#base/errors.ts";
 import { isSamePlace } from "#base/loopback.ts";
-import { named } from "#base/terms.ts";
+import { kvnodeAtNode, named } from "#base/terms.ts";
 import type { Group } from "../../replication/group/group.ts";
 import type { GroupLeader } from "../../replication/leader/group-leader.ts";
 import { removalNotice } from "../../replication/membership/roster.ts";
@@ -116,7 +116,7 @@ export class GroupTopology implements Topology {
 
   noLeader({ primary }: PartitionRoute): KvError {
     if (primary !== undefined && primary !== this.#node.settings.address) {
-      const advice = "try again, or see kvnode status.";
+      const advice = `try again, or see ${kvnodeAtNode("status")}.`;
       return refusal("recovering", `The leader at ${primary} can't be reached; ${advice}`);
     }
     const { awaitedStep } = this.#node;

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { attempt } from "#base/attempt.ts";
 import { DATA_FOLDER } from "#base/data-names.ts";
 import { UsageError } from "#base/exit-code.ts";
-import { named } from "#base/terms.ts";
+import { kvnode, named } from "#base/terms.ts";
 import { shellWord } from "#base/words.ts";
 import type { GroupChange } from "#core/contracts/interfaces/storage.ts";
 import { whyNoGroup } from "../../config/redis-files.ts";
@@ -45,7 +45,7 @@ export async function prepareMember(
   const found = format && (await find(files, format, ledger.contents.own));
   const origin = () => ledger.contents;
   if (found === undefined) return { origin };
-  const command = `kvnode import ${shellWord(found.path)} --node ${shellWord(address)}`;
+  const command = kvnode("import", shellWord(found.path), "--node", shellWord(address));
   const advice = ledger.owns(found)
     ? "Remove the file: this node has its data, and Redis would load it without later writes"
     : `If the group lacks its data, run \`${command}\``;

@@ -1,6 +1,7 @@
 /** `kvnode add`: increments or decrements a number. */
 
 import type { Command } from "commander";
+import { kvnode } from "#base/terms.ts";
 import { NotAllowed } from "#server/config/setting.ts";
 import { printLine, showKey, showTtl } from "../io/output.ts";
 import { keyPath } from "../nodes/node-client.ts";
@@ -34,9 +35,9 @@ export function addAdd(program: Command): void {
     .addOption(keyEncodingOption())
     .action(add);
   addKeyOptions(command, [
-    "kvnode add visits",
-    "kvnode add stock/apples -3",
-    "kvnode add tries/7 --ttl 10m",
+    kvnode("add visits"),
+    kvnode("add stock/apples -3"),
+    kvnode("add tries/7 --ttl 10m"),
   ]);
 }
 

@@ -1,5 +1,7 @@
 /** `kvnode backup`: a point-in-time copy of every key, in one file. */
+
 import type { Command } from "commander";
+import { kvnode } from "#base/terms.ts";
 import { printJson, printNote } from "../io/output.ts";
 import { addClientOptions, type ClientOptions, clientOf } from "../options/client-options.ts";
 import { BackupCheck, countsOf } from "../transfer/backup-format.ts";
@@ -19,9 +21,9 @@ export function addBackup(program: Command): void {
     .addOption(staleOption())
     .action(backup);
   addClientOptions(command, [
-    "kvnode backup monday.kvbackup",
-    "kvnode backup - | zstd > monday.zst",
-    "kvnode backup rescued.kvbackup --stale --node db2:5000",
+    kvnode("backup monday.kvbackup"),
+    kvnode("backup - | zstd > monday.zst"),
+    kvnode("backup rescued.kvbackup --stale --node db2:5000"),
   ]);
 }
 

@@ -3,6 +3,7 @@
 import type { Command } from "commander";
 import { UsageError } from "#base/exit-code.ts";
 import { whyNotJson } from "#base/json-text.ts";
+import { kvnode } from "#base/terms.ts";
 import { keyOf } from "../../client/keys.ts";
 import { printEntries, type ShownEntry } from "../io/entry-table.ts";
 import { nameOfInput, readInput, textOf } from "../io/input.ts";
@@ -30,8 +31,8 @@ export function addBatch(program: Command): void {
     .addOption(idempotencyKeyOption())
     .action(batch);
   addKeyOptions(command, [
-    "kvnode batch order.json",
-    `echo '{"do":[{"add":"sold"},{"put":"order/7","value":"paid"}]}' | kvnode batch -`,
+    kvnode("batch order.json"),
+    `echo '{"do":[{"add":"sold"},{"put":"order/7","value":"paid"}]}' | ${kvnode("batch -")}`,
   ]);
 }
 

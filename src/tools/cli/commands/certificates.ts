@@ -1,7 +1,9 @@
 /** `kvnode certificates`: creates a private CA and certificates signed by it. */
+
 import { isIP } from "node:net";
 import { domainToASCII } from "node:url";
 import { type Command, InvalidArgumentError } from "commander";
+import { kvnode } from "#base/terms.ts";
 import { pathOf } from "../access/credentials.ts";
 import { explainFileError } from "../io/files.ts";
 import { printLine } from "../io/output.ts";
@@ -32,9 +34,9 @@ export function addCertificates(program: Command): void {
     .option("--client <name>", "create NAME.pem and NAME.key for a client", parseClient)
     .action(certificates);
   addExamples(command, [
-    "kvnode certificates",
-    "kvnode certificates db1 db2 10.0.0.7 --days 90",
-    "kvnode certificates --client ada",
+    kvnode("certificates"),
+    kvnode("certificates db1 db2 10.0.0.7 --days 90"),
+    kvnode("certificates --client ada"),
   ]);
 }
 

@@ -1,6 +1,8 @@
 /** `kvnode check`: verifies that all nodes hold the same keys, values and versions. */
+
 import type { Command } from "commander";
 import { CommandError } from "#base/exit-code.ts";
+import { kvnode, kvnodeAtNode } from "#base/terms.ts";
 import { leaderAmong, type Member, nameOf } from "#server/diagnosis/group.ts";
 import { checkCluster } from "../check/check-cluster.ts";
 import { inCommonState } from "../check/common-state.ts";
@@ -53,10 +55,10 @@ export function addCheck(program: Command): void {
     .addOption(waitOption("how long to wait for the nodes to respond and converge", "5s"))
     .action(check);
   const examples = [
-    "kvnode check",
-    "kvnode check --wait 30s",
-    "kvnode check --json",
-    "kvnode check --node 127.0.0.1:8000",
+    kvnode("check"),
+    kvnode("check --wait 30s"),
+    kvnode("check --json"),
+    kvnode("check --node 127.0.0.1:8000"),
   ];
   addClientOptions(command, examples, STATUS_TIMEOUT_MS);
 }
@@ -85,7 +87,9 @@ async function checkGroup(client: NodeClient, options: CheckOptions): Promise<vo
     printJson({ equal: equal && silent.length === 0 && !isEmpty, nodes: shown });
   } else printComparison(nodes, differences);
   if (!equal) throw new CommandError("The nodes differ.");
-  if (isEmpty) throw new CommandError("No node here has joined a group; kvnode status says why.");
+  if (isEmpty) {
+    throw new CommandError(`No node here has joined a group; ${kvnodeAtNode("status")} says why.`);
+  }
   if (silent.length > 0) {
     const advice = silent.every(({ isHostUnknown }) => isHostUnknown)
       ? " from here: run this where their host names resolve (docker compose exec)"

@@ -1,5 +1,7 @@
 /** `kvnode completion`: prints a tab completion script for a shell. */
+
 import { Argument, type Command } from "commander";
+import { kvnode } from "#base/terms.ts";
 import { describeCommands } from "../completion/commands.ts";
 import { bashScript, zshScript } from "../completion/scripts.ts";
 import { printLine } from "../io/output.ts";
@@ -18,7 +20,7 @@ export function addCompletion(program: Command): void {
     .addArgument(new Argument("<shell>", "the shell").choices(Object.keys(SCRIPTS)))
     .addHelpText(
       "after",
-      exampleHelp(['eval "$(kvnode completion bash)"', 'eval "$(kvnode completion zsh)"']),
+      exampleHelp(["bash", "zsh"].map((shell) => `eval "$(${kvnode("completion", shell)})"`)),
     )
     .action((shell: keyof typeof SCRIPTS) => printLine(SCRIPTS[shell](describeCommands(program))));
 }

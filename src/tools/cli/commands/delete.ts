@@ -3,6 +3,7 @@
 import { createInterface } from "node:readline";
 import type { Command } from "commander";
 import { CommandError, UsageError } from "#base/exit-code.ts";
+import { kvnode } from "#base/terms.ts";
 import { count, size } from "#base/words.ts";
 import type { Answer, Reply } from "../../client/exchange.ts";
 import { pathWith } from "../../client/keys.ts";
@@ -54,10 +55,10 @@ export function addDelete(program: Command): void {
     .addOption(keyEncodingOption())
     .action(run);
   addKeyOptions(command, [
-    "kvnode delete greeting",
-    "kvnode delete greeting --if-version 1.42",
-    "kvnode delete greeting --json",
-    "kvnode delete --prefix session/ --dry-run",
+    kvnode("delete greeting"),
+    kvnode("delete greeting --if-version 1.42"),
+    kvnode("delete greeting --json"),
+    kvnode("delete --prefix session/ --dry-run"),
   ]);
 }
 
@@ -75,7 +76,7 @@ function run(key: string | undefined, options: DeleteOptions): Promise<void> {
   if (isPrefix)
     throw new UsageError("A key cannot be combined with --prefix or --all: use only one.");
   if (options.dryRun)
-    throw new UsageError("--dry-run needs --prefix: use kvnode get to check one key.");
+    throw new UsageError(`--dry-run needs --prefix: use ${kvnode("get")} to check one key.`);
   return remove(key, options);
 }
 

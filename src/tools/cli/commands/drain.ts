@@ -2,6 +2,7 @@
 
 import type { Command } from "commander";
 import { CommandError, UsageError } from "#base/exit-code.ts";
+import { kvnode, kvnodeAtNode } from "#base/terms.ts";
 import type { ControllerStatus } from "#core/contracts/api/status.ts";
 import { count, printJson, printLine, printNote } from "../io/output.ts";
 import { findPartitioned, readCluster } from "../nodes/discovery.ts";
@@ -34,7 +35,7 @@ export function addDrain(program: Command): void {
     .option("--undo", "cancel the drain and give the worker partitions again")
     .option("--detach", "do not wait until the worker is empty")
     .action(drain);
-  const examples = ["kvnode drain worker2", "kvnode drain worker2 --undo"];
+  const examples = [kvnode("drain worker2"), kvnode("drain worker2 --undo")];
   addClientOptions(command, examples, 10_000, DEFAULT_CONTROLLER);
 }
 
@@ -55,11 +56,11 @@ async function drain(worker: string, options: DrainOptions): Promise<void> {
     if (options.json) printJson({ worker, draining: !options.undo, ...more });
     else printLine(`${worker} ${state}.`);
   };
-  if (options.undo) return report("will receive partitions again; see kvnode status");
+  if (options.undo) return report(`will receive partitions again; see ${kvnodeAtNode("status")}`);
   if (cluster === undefined) {
     return report("is not the leader and can be stopped; the other nodes have all its keys");
   }
-  if (options.detach) return report("is draining; see kvnode status");
+  if (options.detach) return report(`is draining; see ${kvnodeAtNode("status")}`);
   await waitUntilEmpty(controller, worker);
   report("is empty and can be stopped", { copies: 0 });
 }

@@ -3,6 +3,7 @@
 import { SQLiteError } from "bun:sqlite";
 import { type Command, Option } from "commander";
 import { CommandError, UsageError } from "#base/exit-code.ts";
+import { kvnode } from "#base/terms.ts";
 import type { DatabaseList } from "#core/contracts/api/answers.ts";
 import { count, Progress, printJson, printNote } from "../io/output.ts";
 import { selectedDatabase } from "../nodes/database.ts";
@@ -57,11 +58,11 @@ export function addExport(program: Command): void {
     .addOption(staleOption())
     .action(exportAll);
   addKeyOptions(command, [
-    "kvnode export users.csv --prefix user/",
-    "kvnode export all.jsonl.gz",
-    "kvnode export dump.rdb",
-    "kvnode export --format json | jq length",
-    "kvnode export --format resp --db 2 | redis-cli -h new-redis -n 2 --pipe",
+    kvnode("export users.csv --prefix user/"),
+    kvnode("export all.jsonl.gz"),
+    kvnode("export dump.rdb"),
+    kvnode("export --format json | jq length"),
+    kvnode("export --format resp --db 2 | redis-cli -h new-redis -n 2 --pipe"),
   ]);
 }
 
@@ -121,7 +122,7 @@ async function noteOtherDatabases(client: NodeClient, isResp: boolean): Promise<
   for (const { db, keys } of (await client.get<DatabaseList>("/databases")).databases) {
     if (db === selectedDatabase()) continue;
     // An export does not record its database, so the receiver must be told too.
-    const load = isResp ? `redis-cli -n ${db} --pipe` : `kvnode import --db ${db}`;
+    const load = isResp ? `redis-cli -n ${db} --pipe` : kvnode(`import --db ${db}`);
     printNote(
       `Database ${db}${keys ? ` (${count(keys, "key")})` : ""} was left out: export it ` +
         `separately with --db ${db}, and load that with ${load}.`,

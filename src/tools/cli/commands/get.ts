@@ -4,6 +4,7 @@ import { type Command, Option } from "commander";
 import { type CollectionType, describeCollection } from "#base/collection-types.ts";
 import { CommandError } from "#base/exit-code.ts";
 import { elementTexts, memberTexts } from "#base/json-text.ts";
+import { kvnode } from "#base/terms.ts";
 import type { Reply } from "../../client/exchange.ts";
 import {
   count,
@@ -57,12 +58,12 @@ export function addGet(program: Command): void {
     .addOption(keyEncodingOption())
     .action(get);
   addKeyOptions(command, [
-    "kvnode get greeting",
-    "kvnode get greeting --node http://127.0.0.1:5003",
-    "kvnode get greeting --level linearizable",
-    "kvnode get greeting --raw",
-    "kvnode get photo --raw > photo.jpg",
-    "kvnode get queue --all",
+    kvnode("get greeting"),
+    kvnode("get greeting --node http://127.0.0.1:5003"),
+    kvnode("get greeting --level linearizable"),
+    kvnode("get greeting --raw"),
+    kvnode("get photo --raw > photo.jpg"),
+    kvnode("get queue --all"),
   ]);
 }
 

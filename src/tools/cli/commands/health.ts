@@ -1,7 +1,9 @@
 /** `kvnode health`: a health check for containers, so that the image does not need curl. */
+
 import type { Command } from "commander";
 import { CommandEnd, EXIT } from "#base/exit-code.ts";
 import { withHttps } from "#base/loopback.ts";
+import { kvnode } from "#base/terms.ts";
 import { readSettings } from "#server/config/read-settings.ts";
 import type { TlsFlags } from "#server/diagnosis/note.ts";
 import { addTlsOptions, firstGiven, readPair, readTls, readToken } from "../access/credentials.ts";
@@ -24,7 +26,7 @@ interface HealthOptions extends TlsFlags {
 }
 
 export function addHealth(program: Command): void {
-  const examples = ["kvnode health", "kvnode health --ready --node http://127.0.0.1:5003"];
+  const examples = [kvnode("health"), kvnode("health --ready --node http://127.0.0.1:5003")];
   const exitCodes = "\nExit codes: 0 healthy, 1 unhealthy or unreachable, 2 invalid usage.\n";
   const command = program
     .command("health")

@@ -2,6 +2,7 @@
 
 import { type Command, Option } from "commander";
 import { UsageError } from "#base/exit-code.ts";
+import { kvnode } from "#base/terms.ts";
 import { type FollowOptions, followRedis } from "../import/follow/follow.ts";
 import { type FileImportOptions, importFile } from "../import/import-file.ts";
 import { openInput } from "../import/open-input.ts";
@@ -48,15 +49,15 @@ export function addImport(program: Command): void {
       return runImport(file, { ...options, hasNode }, fileOptions.find(isForTables)?.long);
     });
   addKeyOptions(command, [
-    "kvnode import users.csv --dry-run",
-    "kvnode import users.csv --key-column id --value-column email",
-    "kvnode import old.csv --encoding windows-1252",
-    'etcdctl get "" --prefix -w json | kvnode import -',
-    "kvnode import dump.rdb",
-    "kvnode import /var/lib/redis/appendonlydir",
-    "kvnode import --from redis://127.0.0.1:6379/0",
-    "kvnode import --from redis://127.0.0.1:6379/3 --db 3",
-    "kvnode import --from redis://old-redis:6379 --follow --node db1:5000",
+    kvnode("import users.csv --dry-run"),
+    kvnode("import users.csv --key-column id --value-column email"),
+    kvnode("import old.csv --encoding windows-1252"),
+    `etcdctl get "" --prefix -w json | ${kvnode("import -")}`,
+    kvnode("import dump.rdb"),
+    kvnode("import /var/lib/redis/appendonlydir"),
+    kvnode("import --from redis://127.0.0.1:6379/0"),
+    kvnode("import --from redis://127.0.0.1:6379/3 --db 3"),
+    kvnode("import --from redis://old-redis:6379 --follow --node db1:5000"),
   ]);
 }
 

@@ -3,6 +3,7 @@
 import type { Command } from "commander";
 import { pushAll } from "#base/arrays.ts";
 import { elementTexts, memberTexts } from "#base/json-text.ts";
+import { kvnode } from "#base/terms.ts";
 import { isPlainWord } from "#base/words.ts";
 import type { Reply } from "../../client/exchange.ts";
 import { inKeyOrder } from "../../client/keys.ts";
@@ -44,10 +45,10 @@ export function addList(program: Command): void {
     .option("--keys-only", "print only the keys, one per line")
     .action(list);
   addKeyOptions(command, [
-    "kvnode list",
-    "kvnode list --prefix user/ --limit 20",
-    "kvnode list --delimiter / --keys-only",
-    "kvnode list --all --json",
+    kvnode("list"),
+    kvnode("list --prefix user/ --limit 20"),
+    kvnode("list --delimiter / --keys-only"),
+    kvnode("list --all --json"),
   ]);
 }
 

@@ -1,8 +1,10 @@
 /** `kvnode lock`: runs a command while holding a distributed lock. */
+
 import { hostname } from "node:os";
 import type { Command } from "commander";
 import { CommandEnd, EXIT } from "#base/exit-code.ts";
 import { codeOfSignal, stopSignals } from "#base/stop-signals.ts";
+import { kvnode } from "#base/terms.ts";
 import { NodeOrder } from "../../client/rounds.ts";
 import { findProgram } from "../guard/find-program.ts";
 import { Guard } from "../guard/guard.ts";
@@ -78,9 +80,9 @@ export function addLock(program: Command): void {
   addNodeOptions(command).addHelpText(
     "after",
     exampleHelp([
-      "kvnode lock backup -- ./backup.sh --full",
-      "kvnode lock deploy --wait 10s -- make deploy",
-      "kvnode lock nightly --no-wait -- sh -c 'report | mail -s Report ada'",
+      kvnode("lock backup -- ./backup.sh --full"),
+      kvnode("lock deploy --wait 10s -- make deploy"),
+      kvnode("lock nightly --no-wait -- sh -c 'report | mail -s Report ada'"),
     ]) + EXIT_CODES,
   );
 }

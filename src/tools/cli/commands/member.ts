@@ -1,5 +1,7 @@
 /** `kvnode member`: lists, adds, removes and replaces the members of a group. */
+
 import type { Command } from "commander";
+import { kvnode, kvnodeAtNode } from "#base/terms.ts";
 import { count, duration } from "#base/words.ts";
 import type { MemberList, MemberStatus } from "#core/contracts/api/members.ts";
 import { parseAddress, parseMember } from "#server/config/address.ts";
@@ -19,12 +21,12 @@ const TIMEOUT_MS = 20_000;
 const WAIT = "how long to wait while the node makes no progress";
 const NODE = ["<node>", "the member's name or address", asOption(parseMember)] as const;
 const NEW_NODE = ["<url>", "the address of a running, empty node", asOption(parseAddress)] as const;
-const EXAMPLES = [
-  "kvnode member list",
-  "kvnode member add db4:5000 --node db1:5000",
-  "kvnode member add db5:5000 --read-only",
-  "kvnode member remove node2",
-  "kvnode member replace node2 db4:5000",
+const allExamples = () => [
+  kvnode("member list"),
+  kvnode("member add db4:5000 --node db1:5000"),
+  kvnode("member add db5:5000 --read-only"),
+  kvnode("member remove node2"),
+  kvnode("member replace node2 db4:5000"),
 ];
 
 export function addMember(program: Command): void {
@@ -56,10 +58,10 @@ export function addMember(program: Command): void {
     .addOption(waitOption(WAIT, "1m"))
     .action(replace);
   for (const each of member.commands) {
-    const examples = EXAMPLES.filter((line) => line.startsWith(`kvnode member ${each.name()}`));
+    const examples = allExamples().filter((line) => line.startsWith(kvnode("member", each.name())));
     addClientOptions(each, examples, TIMEOUT_MS);
   }
-  addExamples(member, EXAMPLES);
+  addExamples(member, allExamples());
 }
 
 async function list(options: ClientOptions): Promise<void> {
@@ -80,7 +82,7 @@ function rowOf(member: MemberStatus): string[] {
 function summaryOf({ members, writeQuorum, defaultQuorum }: MemberList): string {
   const why = defaultQuorum ? ", the default for this many voters" : "";
   const unknown = members.some(({ state }) => state === "unknown")
-    ? " No leader reported the state of the other members; see kvnode status."
+    ? ` No leader reported the state of the other members; see ${kvnodeAtNode("status")}.`
     : "";
   return `Writes need ${count(writeQuorum, "follower")}${why}.${unknown}`;
 }

@@ -2,6 +2,7 @@
 
 import type { Command } from "commander";
 import { CommandError, EXIT } from "#base/exit-code.ts";
+import { kvnode, kvnodeAtNode } from "#base/terms.ts";
 import type { StatusAnswer } from "#core/contracts/api/status.ts";
 import { votingFollowers } from "#server/contracts/quorum-risk.ts";
 import { type CommandTarget, quorumCommand, type TlsFlags } from "#server/diagnosis/note.ts";
@@ -50,8 +51,8 @@ export function addPromote(program: Command): void {
     )
     .action(promote);
   const examples = [
-    "kvnode promote --node http://127.0.0.1:5001",
-    "kvnode promote --node http://127.0.0.1:5001 --force-unclean",
+    kvnode("promote --node http://127.0.0.1:5001"),
+    kvnode("promote --node http://127.0.0.1:5001 --force-unclean"),
   ];
   addClientOptions(command, examples, PROMOTE_TIMEOUT_MS);
 }
@@ -119,7 +120,8 @@ async function runElection(client: NodeClient, force: boolean, json = false): Pr
   const now = await pollUntil(leftMs(), poll, (status) => status?.role === "leader");
   if (now?.role !== "leader") {
     throw new CommandError(
-      `${client.url} did not become leader in time, but may still be trying: see kvnode status.`,
+      `${client.url} did not become leader in time, but may still be trying: ` +
+        `see ${kvnodeAtNode("status")}.`,
       EXIT.indeterminate,
     );
   }

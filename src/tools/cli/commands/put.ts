@@ -4,6 +4,7 @@ import type { Command } from "commander";
 import { formatDuration } from "#base/duration.ts";
 import { UsageError } from "#base/exit-code.ts";
 import { whyNotJson } from "#base/json-text.ts";
+import { kvnode } from "#base/terms.ts";
 import { nameOfInput, readInput, textOf } from "../io/input.ts";
 import { count, printable, printLine, showKey } from "../io/output.ts";
 import { keyPath } from "../nodes/node-client.ts";
@@ -53,14 +54,14 @@ export function addPut(program: Command): void {
     .addOption(keyEncodingOption())
     .action(put);
   addKeyOptions(command, [
-    "kvnode put greeting hello",
-    'kvnode put user/7 \'{"name":"Ada"}\'',
-    "kvnode put zip 01234 --string",
-    "kvnode put report - < report.json",
-    "kvnode put photo - --raw < photo.jpg",
-    "kvnode put session/7 Ada --ttl 30m --if-absent",
-    "kvnode put greeting bye --if-version 1.42",
-    "kvnode put -- -dash 1",
+    kvnode("put greeting hello"),
+    kvnode('put user/7 \'{"name":"Ada"}\''),
+    kvnode("put zip 01234 --string"),
+    kvnode("put report - < report.json"),
+    kvnode("put photo - --raw < photo.jpg"),
+    kvnode("put session/7 Ada --ttl 30m --if-absent"),
+    kvnode("put greeting bye --if-version 1.42"),
+    kvnode("put -- -dash 1"),
   ]);
 }
 

@@ -1,5 +1,7 @@
 /** `kvnode quorum`: changes the write quorum of a group. */
+
 import type { Command } from "commander";
+import { kvnode } from "#base/terms.ts";
 import { count } from "#base/words.ts";
 import { printLine } from "../io/output.ts";
 import { requestAtLeader } from "../nodes/reach.ts";
@@ -30,7 +32,7 @@ export function addQuorum(program: Command): void {
     .argument("<followers>", "the new write quorum", parseCount(0, QUORUM_MAX))
     .option("--force", "lower it without the missing followers; may lose acknowledged writes")
     .action(quorum);
-  addClientOptions(command, ["kvnode quorum 1", "kvnode quorum 0 --node db1:5000 --force"]);
+  addClientOptions(command, [kvnode("quorum 1"), kvnode("quorum 0 --node db1:5000 --force")]);
 }
 
 async function quorum(writeQuorum: number, options: QuorumOptions): Promise<void> {

@@ -1,6 +1,8 @@
 /** `kvnode restore`: checks a backup, and writes it into an empty group or cluster. */
+
 import type { Command } from "commander";
 import { CommandError, EXIT, UsageError } from "#base/exit-code.ts";
+import { kvnode, kvnodeAtNode } from "#base/terms.ts";
 import { size } from "#base/words.ts";
 import { type BackupEnd, isLibraryLine, isMemberLine, RESET } from "#core/contracts/api/backup.ts";
 import { linesOf } from "../io/input.ts";
@@ -42,9 +44,9 @@ export function addRestore(program: Command): void {
     .option("--verify", "only check the backup; needs no node and no token")
     .action(restore);
   addClientOptions(command, [
-    "kvnode restore monday.kvbackup --node 127.0.0.1:5000",
-    "kvnode restore --verify monday.kvbackup",
-    "ssh vault cat monday.kvbackup.zst | kvnode restore -",
+    kvnode("restore monday.kvbackup --node 127.0.0.1:5000"),
+    kvnode("restore --verify monday.kvbackup"),
+    `ssh vault cat monday.kvbackup.zst | ${kvnode("restore -")}`,
   ]);
 }
 
@@ -91,7 +93,7 @@ async function refuseUnlessEmpty(client: NodeClient): Promise<void> {
     // The request is a POST, but it writes nothing.
     if (!isIndeterminate(error)) throw error;
     throw new CommandError(
-      `${client.url} did not respond, and nothing was restored: check kvnode status.`,
+      `${client.url} did not respond, and nothing was restored: check ${kvnodeAtNode("status")}.`,
       EXIT.unreachable,
     );
   });

@@ -2,6 +2,7 @@
 
 import type { Command } from "commander";
 import { CommandError, EXIT } from "#base/exit-code.ts";
+import { kvnode } from "#base/terms.ts";
 import { pathWith } from "../../client/keys.ts";
 import { printLine } from "../io/output.ts";
 import { requestAtLeader } from "../nodes/reach.ts";
@@ -41,8 +42,8 @@ export function addSettle(program: Command): void {
     .addOption(keyEncodingOption())
     .action(settle);
   addKeyOptions(command, [
-    "kvnode settle visits 0d2f3a9a-1c55-4f0e-9a57-b1f6c1d27a6e",
-    "kvnode settle order/7 order-7-paid --age 5s",
+    kvnode("settle visits 0d2f3a9a-1c55-4f0e-9a57-b1f6c1d27a6e"),
+    kvnode("settle order/7 order-7-paid --age 5s"),
   ]);
 }
 

@@ -1,6 +1,8 @@
 /** `kvnode slowlog`: a node's most recent slow requests. */
+
 import type { Command } from "commander";
 import { CommandError } from "#base/exit-code.ts";
+import { kvnode } from "#base/terms.ts";
 import { clockTime, count, duration } from "#base/words.ts";
 import type { SlowLogPage, SlowRequest } from "#core/contracts/api/answers.ts";
 import { printable, printLine, printNote, printTable, showKey } from "../io/output.ts";
@@ -32,9 +34,9 @@ export function addSlowlog(program: Command): void {
     .option("--reset", "empty the slow log instead")
     .action(slowlog);
   addClientOptions(command, [
-    "kvnode slowlog",
-    "kvnode slowlog --node db2:5000 --json",
-    "kvnode slowlog --reset",
+    kvnode("slowlog"),
+    kvnode("slowlog --node db2:5000 --json"),
+    kvnode("slowlog --reset"),
   ]);
 }
 

@@ -1,7 +1,10 @@
 /** `kvnode token`: creates, lists and revokes the tokens in a tokens file. */
+
 import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { type Command, InvalidArgumentError, Option } from "commander";
 import { CommandError, UsageError } from "#base/exit-code.ts";
+import { kvnode } from "#base/terms.ts";
+import { shellWord } from "#base/words.ts";
 import { SECRET_LENGTH_LEAST } from "#server/config/security.ts";
 import {
   createToken,
@@ -64,10 +67,10 @@ export function addToken(program: Command): void {
   for (const each of token.commands)
     each.option("--file <file>", "the tokens file (env: TOKENS_FILE)");
   addExamples(token, [
-    "kvnode token create shop --role write --prefix shop/ --file tokens",
-    "kvnode token create default --role admin --password-stdin --file tokens < password",
-    "kvnode token list --file tokens",
-    "kvnode token revoke shop --file tokens",
+    kvnode("token create shop --role write --prefix shop/ --file tokens"),
+    kvnode("token create default --role admin --password-stdin --file tokens < password"),
+    kvnode("token list --file tokens"),
+    kvnode("token revoke shop --file tokens"),
   ]);
 }
 
@@ -119,7 +122,8 @@ async function revoke(name: string, options: FileOptions): Promise<void> {
   const path = fileOf(options);
   await editTokens(path, (text, tokens) => {
     if (!tokens.some((each) => each.name === name)) {
-      throw new CommandError(`${path} has no token ${name}: see kvnode token list.`);
+      const list = kvnode("token list --file", shellWord(path));
+      throw new CommandError(`${path} has no token ${name}: see ${list}.`);
     }
     const lines = text.split(/(?<=\n|\r(?!\n))/);
     return lines.filter((line) => line.trim().split(/\s/)[0] !== name).join("");

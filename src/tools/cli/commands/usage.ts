@@ -2,6 +2,7 @@
 
 import { type Command, Option } from "commander";
 import { maxOf } from "#base/arrays.ts";
+import { kvnode } from "#base/terms.ts";
 import { count, size } from "#base/words.ts";
 import type { Usage } from "#core/contracts/api/answers.ts";
 import { pathWith, type Query } from "../../client/keys.ts";
@@ -34,9 +35,9 @@ export function addUsage(program: Command): void {
     .option("--limit <count>", "the most prefixes to show", parseCount(1, 1000), 100)
     .action(usage);
   const examples = [
-    "kvnode usage",
-    "kvnode usage --prefix user/ --limit 10",
-    "kvnode usage --delimiter : --json",
+    kvnode("usage"),
+    kvnode("usage --prefix user/ --limit 10"),
+    kvnode("usage --delimiter : --json"),
   ];
   addKeyOptions(command, examples);
 }

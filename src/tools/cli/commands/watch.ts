@@ -2,6 +2,7 @@
 
 import { once } from "node:events";
 import type { Command } from "commander";
+import { kvnode } from "#base/terms.ts";
 import { onClosedOutput, printNote } from "../io/output.ts";
 import { addDatabaseOption } from "../nodes/database.ts";
 import {
@@ -39,10 +40,10 @@ export function addWatch(program: Command): void {
     .action(watch);
   addDatabaseOption(command);
   addExamples(addNodeOptions(command), [
-    "kvnode watch",
-    "kvnode watch user/ --state",
-    "kvnode watch config/ --exec 'systemctl reload nginx'",
-    `kvnode watch order/ --exec 'echo "$KVNODE_EVENT $KVNODE_KEY"; jq .value'`,
+    kvnode("watch"),
+    kvnode("watch user/ --state"),
+    kvnode("watch config/ --exec 'systemctl reload nginx'"),
+    kvnode(`watch order/ --exec 'echo "$KVNODE_EVENT $KVNODE_KEY"; jq .value'`),
   ]);
 }
 

@@ -2,9 +2,11 @@
  * Decodes a file by its byte-order mark, as UTF-8, or with --encoding. It never guesses, and
  * explains what to do with common file types that cannot be imported.
  */
+
 import { isAscii, isUtf8 } from "node:buffer";
 import iconv from "iconv-lite";
 import { UsageError } from "#base/exit-code.ts";
+import { kvnode, kvnodeAtNode } from "#base/terms.ts";
 import { markedEncoding } from "../io/input.ts";
 import { WrongFile } from "./input-file.ts";
 
@@ -87,13 +89,15 @@ function firstInvalidLine(bytes: Uint8Array): number {
 export const WORKBOOK = "this is a spreadsheet workbook; save the sheet as CSV UTF-8 first.";
 
 function compressed(format: string, command: string): string {
-  return `kvnode cannot decompress ${format}; run ${command} FILE | kvnode import -`;
+  return `kvnode cannot decompress ${format}; run ${command} FILE | ${kvnodeAtNode("import -")}`;
 }
 
 /** A magic number in hex, or a pattern for the start of the file read as Latin-1. */
-const SIGNATURES: readonly (readonly [magic: string | RegExp, message: string, at?: number])[] = [
+type Signature = readonly [magic: string | RegExp, message: string, at?: number];
+
+const signatures = (): readonly Signature[] => [
   [/^file \S+ seq \d+ type [bhi]/, "this is a manifest of Redis's; name its directory instead."],
-  [/^\{"kvnode":"backup"/, "this is a kvnode backup; use kvnode restore."],
+  [/^\{"kvnode":"backup"/, `this is a kvnode backup; use ${kvnode("restore")}.`],
   [
     "edda0ced",
     "this is a bbolt database, such as an etcd snapshot; restore it into etcd and import the " +
@@ -120,7 +124,7 @@ const SIGNATURES: readonly (readonly [magic: string | RegExp, message: string, a
 
 /** Throws WrongFile if the bytes are a known kind of file that cannot be imported. */
 export function refuseWrongFile(bytes: Buffer): void {
-  for (const [magic, message, at = 0] of SIGNATURES) {
+  for (const [magic, message, at = 0] of signatures()) {
     const head = bytes.subarray(at, at + 128);
     const matches =
       typeof magic === "string"

@@ -5,6 +5,7 @@
 
 import { COLLECTION_TYPES } from "#base/collection-types.ts";
 import { isObject } from "#base/json-text.ts";
+import { kvnode } from "#base/terms.ts";
 import { HISTORY_FIELDS } from "#core/entries/collections/stream-history.ts";
 
 type JsonObject = Readonly<Record<string, unknown>>;
@@ -20,7 +21,7 @@ export type JsonDocument =
 
 /** Names under which APIs commonly return their records. */
 const LIST_FIELDS = ["items", "entries", "data", "kvs", "rows", "records", "results", "first"];
-const USE_EXPORT = "import the output of kvnode export instead.";
+const useExport = () => `import the output of ${kvnode("export")} instead.`;
 const OR_PLAIN = "or use --plain-object to store each member of the object as a key.";
 
 /** Undefined for a plain object of keys and values. */
@@ -32,13 +33,13 @@ function kvnodeDocument(object: JsonObject): JsonDocument | undefined {
   const { items, next, key, version, error, message, store } = object;
   const isPage = Array.isArray(items) && (next === null || typeof next === "string");
   if (isPage && (Array.isArray(object.prefixes) || items.some(lacksValue))) {
-    return refused(`this listing leaves out values or the keys below a prefix; ${USE_EXPORT}`);
+    return refused(`this listing leaves out values or the keys below a prefix; ${useExport()}`);
   }
   if (isPage && items.every(isRecord) && hasOnly(object, ["items", "next", "warning", "node"])) {
     if (next === null) return { kind: "list", field: "items" };
     return refused(
-      'this is one page of a listing, and "next" says that more keys follow; use kvnode list ' +
-        "--all --json, or pipe it through jq .items to import only this page.",
+      'this is one page of a listing, and "next" says that more keys follow; use ' +
+        `${kvnode("list --all --json")}, or pipe it through jq .items to import only this page.`,
     );
   }
   if (typeof key === "string" && version !== undefined && typeof object.node === "string") {
@@ -49,10 +50,12 @@ function kvnodeDocument(object: JsonObject): JsonDocument | undefined {
     return refused(`this is an error response (${error}); fetch the data again, ${OR_PLAIN}`);
   }
   if ("epoch" in object && "watermark" in object && "role" in object) {
-    return refused(`this is a node's status, which lacks TTLs and may lack keys; ${USE_EXPORT}`);
+    return refused(`this is a node's status, which lacks TTLs and may lack keys; ${useExport()}`);
   }
   if (isObject(store) && hasOnly(object, ["store"])) {
-    return refused(`this may be the response of /admin/store; use kvnode export, ${OR_PLAIN}`);
+    return refused(
+      `this may be the response of /admin/store; use ${kvnode("export")}, ${OR_PLAIN}`,
+    );
   }
   const members = Object.values(object);
   return members.length > 0 && members.every(isDumped) ? { kind: "dump" } : undefined;

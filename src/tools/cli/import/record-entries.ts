@@ -9,6 +9,7 @@ import {
   hasPositions,
 } from "#base/collection-types.ts";
 import { LAST_DATABASE, parseDatabase } from "#base/databases.ts";
+import { kvnode } from "#base/terms.ts";
 import { parentOf } from "#core/entries/collections/group-records.ts";
 import { exampleFor, isRecord, memberFromJson } from "#core/entries/collections/member-json.ts";
 import {
@@ -175,7 +176,7 @@ function readContents(record: JsonRecord, type: CollectionType | undefined, fail
   const [listed, size] = [fieldOf(record, "members"), fieldOf(record, "size")];
   const isPart = size !== null && size !== (Array.isArray(listed) ? listed.length : undefined);
   if (isPart || fieldOf(record, "next") !== null || record.fields.has("groups")) {
-    throw fail(`this ${type} lacks members; import the output of kvnode export instead.`);
+    throw fail(`this ${type} lacks members; import the output of ${kvnode("export")} instead.`);
   }
   if (!Array.isArray(listed)) throw fail('expected an array in the field "members".');
   if (listed.length === 0 && !hasIds(type)) {

@@ -4,6 +4,7 @@
  */
 
 import { CommandError, EXIT, UsageError } from "#base/exit-code.ts";
+import { kvnodeAtNode } from "#base/terms.ts";
 import type { MemberChange, MemberList } from "#core/contracts/api/members.ts";
 import type { NodeRequest, Reply } from "../../client/exchange.ts";
 import { printLine, printNote } from "../io/output.ts";
@@ -105,7 +106,7 @@ export class MemberClient {
     if (TRANSIENT.has(String(reply.body.error))) return refusal(reply);
     const answer = this.#accept<T>(reply);
     if (!isList || answer.members.every(({ state }) => state !== "unknown")) return answer;
-    return new CommandError("The group has no leader; see kvnode status.");
+    return new CommandError(`The group has no leader; see ${kvnodeAtNode("status")}.`);
   }
 
   #accept<T extends MemberList>(reply: Reply): T {
@@ -126,8 +127,8 @@ function errorOf(reply: Reply): CommandError {
 
 function unconfirmed(): CommandError {
   return new CommandError(
-    "The change is not confirmed and may still take effect; see kvnode status, and then repeat " +
-      "this command.",
+    `The change is not confirmed and may still take effect; see ${kvnodeAtNode("status")}, ` +
+      "and then repeat this command.",
     EXIT.indeterminate,
   );
 }

@@ -12,6 +12,9 @@ export class UnreachableError extends CommandError {
   }
 }
 
+/** Another kind of server responded, such as AirPlay, which uses port 5000 on macOS. */
+export class ForeignServerError extends UnreachableError {}
+
 export class NeverSentError extends UnreachableError {
   constructor(message: string, reason = "can't connect") {
     super(message, reason);

@@ -4,8 +4,10 @@
  * machine's 127.0.0.1). If a container publishes its port under the same number, the node is
  * reachable on the same host as the node that referred to it.
  */
+
 import { CommandError, EXIT } from "#base/exit-code.ts";
 import { isLoopback } from "#base/loopback.ts";
+import { kvnodeAtNode } from "#base/terms.ts";
 import type { Answer, Reply } from "../../client/exchange.ts";
 import { ignoreForbidden, isUnreachable, UnknownHostError } from "./errors.ts";
 import { type CommandRequest, type NodeClient, requestKeys } from "./node-client.ts";
@@ -108,7 +110,7 @@ export async function requestAtLeader(
       // A follower reports the last leader it knew, which may be down.
       throw new CommandError(
         `The leader at ${client.url} is not responding: start it, or promote another node. Run ` +
-          `kvnode status --node ${first.url} for instructions.`,
+          `${kvnodeAtNode("status")} for instructions.`,
         EXIT.unreachable,
       );
     });

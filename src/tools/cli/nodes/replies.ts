@@ -8,6 +8,7 @@ import { isFromOlderNode, lacksDatabases, lacksFeature } from "../../client/lega
 import {
   DeniedError,
   ForbiddenError,
+  ForeignServerError,
   IndeterminateError,
   LoadingError,
   NoConnectionError,
@@ -25,8 +26,10 @@ export interface Attempt {
 export function noReply(error: unknown, { url, timeoutMs, isWrite }: Attempt): CommandError {
   if (error instanceof CommandError) return error;
   if (error instanceof ForeignResponse) {
-    const message = `The server at ${url} is not a kvnode (${error.message}): check the address.`;
-    return new UnreachableError(message, `not a kvnode, ${error.message}`);
+    const message =
+      `The server at ${url} is not a kvnode (${error.message}): check the address, ` +
+      "or use --node URL to select a node.";
+    return new ForeignServerError(message, `not a kvnode, ${error.message}`);
   }
   if (isUnknownHost(error)) {
     return new UnknownHostError(

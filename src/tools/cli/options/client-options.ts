@@ -1,11 +1,13 @@
 /** The options shared by all commands that connect to a node. */
+
 import { type Command, InvalidArgumentError, Option } from "commander";
 import { formatDuration } from "#base/duration.ts";
 import { EXIT_HELP, UsageError } from "#base/exit-code.ts";
+import { useNodeFlags } from "#base/terms.ts";
 import { refuseCredentials, whyNoAddress } from "#server/config/address.ts";
 import { cleanValue, suspiciousCharacterHint } from "#server/config/clean-value.ts";
 import { NotAllowed, parseTimeout, parseWhole, quoteGiven } from "#server/config/setting.ts";
-import type { TlsFlags } from "#server/diagnosis/note.ts";
+import { flagsOf, type TlsFlags } from "#server/diagnosis/note.ts";
 import { addTlsOptions, readTls, readToken } from "../access/credentials.ts";
 import type { ChoiceOptions } from "../nodes/choose-node.ts";
 import { addDatabaseOption } from "../nodes/database.ts";
@@ -25,6 +27,8 @@ export interface KeyOptions extends ClientOptions {
 }
 
 export const DEFAULT_NODE = "http://127.0.0.1:5000";
+/** If its ports are taken, `kvnode cluster` advises ports that are higher by a multiple of this. */
+export const PORT_STEP = 100;
 const EXPECTED_NODE = `expected a node's URL, such as ${DEFAULT_NODE}`;
 const WAIT_MS_MAX = 3_600_000;
 
@@ -55,6 +59,9 @@ export function addNodeOptions(
     const options = command.opts<ClientOptions>();
     const [token, tls] = [readToken(process.env), readTls(options, process.env)];
     useTransport(new ClientTransport({ nodes: options.node, token, tls }));
+    const given = options.node.join(",");
+    const isDefault = given === DEFAULT_NODE && process.env.KVNODE_URL === undefined;
+    useNodeFlags(flagsOf({ ...options, node: isDefault ? "" : given }));
     // Several nodes are checked when one of them is chosen.
     const [node = "", ...others] = options.node;
     return others.length === 0 ? refuseEndpointUrl(node, options.timeout) : undefined;

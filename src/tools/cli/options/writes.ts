@@ -8,12 +8,14 @@
 import { randomUUID } from "node:crypto";
 import { Option } from "commander";
 import { CommandError, UsageError } from "#base/exit-code.ts";
+import { kvnodeAtNode } from "#base/terms.ts";
 import { shellWord } from "#base/words.ts";
 import { parseRequestId } from "#core/contracts/requests/idempotency-key.ts";
 import { TTL_MS_MAX } from "#core/contracts/requests/transaction.ts";
 import { NotAllowed, parseTimeout } from "#server/config/setting.ts";
 import type { Answer, NodeRequest } from "../../client/exchange.ts";
 import { printLine, printNote } from "../io/output.ts";
+import { selectedDatabase } from "../nodes/database.ts";
 import { IndeterminateError } from "../nodes/errors.ts";
 import { requestAtLeader } from "../nodes/reach.ts";
 import { errorOfReply } from "../nodes/replies.ts";
@@ -100,8 +102,7 @@ export async function sendWrite(
   } catch (error) {
     if (idempotencyKey === undefined || !(error instanceof IndeterminateError)) throw error;
     const doubt = `${error.problem}; the write may or may not have been applied`;
-    const flag = "keyEncoding" in options ? "--key-encoding base64 " : "";
-    const settle = `kvnode settle ${flag}${shellWord(key)} ${shellWord(idempotencyKey)}`;
+    const settle = settleCommand([key, idempotencyKey], "keyEncoding" in options);
     throw new CommandError(`${doubt}: run ${settle} to find out.`, error.exitCode);
   }
 }
@@ -115,4 +116,13 @@ export function sendOnce(options: ClientOptions & WriteOptions, request: NodeReq
 /** For example, `confirmed by 3 followers (required 3)`. */
 export function confirmation({ acks, required }: Answer): string {
   return `confirmed by ${acks} follower${acks === 1 ? "" : "s"} (required ${required})`;
+}
+
+function settleCommand(args: readonly string[], isBase64: boolean): string {
+  const words = ["settle"];
+  if (isBase64) words.push("--key-encoding base64");
+  if (selectedDatabase() !== 0) words.push(`--db ${selectedDatabase()}`);
+  const quoted = args.map(shellWord).join(" ");
+  const looksLikeFlag = args.some((arg) => arg.startsWith("-"));
+  return looksLikeFlag ? `${kvnodeAtNode(...words)} -- ${quoted}` : kvnodeAtNode(...words, quoted);
 }

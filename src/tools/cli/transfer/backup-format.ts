@@ -5,6 +5,7 @@ import { keyIn } from "#base/binary-keys.ts";
 import type { CollectionType } from "#base/collection-types.ts";
 import { UsageError } from "#base/exit-code.ts";
 import { memberTexts } from "#base/json-text.ts";
+import { kvnode } from "#base/terms.ts";
 import {
   BACKUP_FORMAT,
   type BackupEnd,
@@ -218,7 +219,8 @@ export class BackupCheck {
     const head = parseObject(line.split("\n")[0] ?? "") as Partial<BackupHead> | undefined;
     if (head?.kvnode !== "backup") {
       throw this.#wrong(
-        "is not a kvnode backup (plain, gzip or zstd); for JSON, CSV and TSV use kvnode import",
+        "is not a kvnode backup (plain, gzip or zstd); " +
+          `for JSON, CSV and TSV use ${kvnode("import")}`,
       );
     }
     if (Number(head.format) > BACKUP_FORMAT) {

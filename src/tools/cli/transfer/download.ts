@@ -1,8 +1,10 @@
 /** Downloads a backup from any node of a group or any worker of a cluster. */
+
 import { Option } from "commander";
 import { succeeds } from "#base/attempt.ts";
 import { formatDuration } from "#base/duration.ts";
 import { CommandError, EXIT } from "#base/exit-code.ts";
+import { kvnodeAtNode } from "#base/terms.ts";
 import { size } from "#base/words.ts";
 import type { Reply } from "../../client/exchange.ts";
 import { untilSilent } from "../io/input.ts";
@@ -27,7 +29,7 @@ export async function* downloadBackup(
   });
   const silence = new CommandError(
     `${client.url} sent nothing for ${formatDuration(client.timeoutMs)} and the transfer is ` +
-      "incomplete: check kvnode status, or raise --timeout.",
+      `incomplete: check ${kvnodeAtNode("status")}, or raise --timeout.`,
     EXIT.unreachable,
   );
   const progress = new Progress();
@@ -138,8 +140,8 @@ export class NoLeaderError extends CommandError {
     const { partition } = reply?.body ?? {};
     const what = typeof partition === "number" ? `leader of partition ${partition}` : "leader";
     super(
-      `No ${what} with a quorum is reachable through ${url}: see kvnode status, or add ` +
-        "--stale to read from a follower, which may lack recent writes.",
+      `No ${what} with a quorum is reachable through ${url}: see ${kvnodeAtNode("status")}, ` +
+        "or add --stale to read from a follower, which may lack recent writes.",
       reply === undefined ? EXIT.unreachable : EXIT.no,
     );
   }

@@ -1,9 +1,10 @@
 /** One node of a local cluster as a child process. */
 
+import { kvnode } from "#base/terms.ts";
 import type { LinkRule } from "#server/contracts/link-rules.ts";
 import { linesOf } from "../../cli/io/input.ts";
 import { LINK_RULES, RULES_HOLD, STOP_WITH_STDIN } from "../../cli/parent.ts";
-import { selfCommand } from "../../cli/process.ts";
+import { PROGRAM, selfCommand } from "../../cli/process.ts";
 import type { NodePlan } from "./node-plan.ts";
 import { RUNTIME_ENVIRONMENT } from "./runtime-environment.ts";
 
@@ -26,7 +27,13 @@ export class ChildNode {
     const faults = rules === undefined ? {} : { [LINK_RULES]: JSON.stringify(rules) };
     // `--node-id` puts the name on the command line, so that the node is easy to find with `ps`.
     const child = Bun.spawn([...selfCommand(), "serve", "--node-id", plan.id], {
-      env: { ...RUNTIME_ENVIRONMENT, ...plan.env, ...faults, [STOP_WITH_STDIN]: "1" },
+      env: {
+        ...RUNTIME_ENVIRONMENT,
+        ...plan.env,
+        ...faults,
+        [STOP_WITH_STDIN]: "1",
+        [PROGRAM]: kvnode(),
+      },
       stdin: "pipe",
       stdout: "pipe",
       stderr: "pipe",

@@ -1,8 +1,13 @@
 /** Checks that a local cluster's ports are free, and finds the processes that hold those in use. */
+
 import { readdirSync, readFileSync, readlinkSync } from "node:fs";
 import { attempt } from "#base/attempt.ts";
 import { UsageError } from "#base/exit-code.ts";
+import { kvnode } from "#base/terms.ts";
+import { shellWord } from "#base/words.ts";
 import { count } from "../../cli/io/output.ts";
+import { PORT_STEP } from "../../cli/options/client-options.ts";
+import { BLOCKED_PORTS } from "./blocked-ports.ts";
 import type { NodePlan } from "./node-plan.ts";
 
 export interface PortHolder {
@@ -13,10 +18,19 @@ export interface PortHolder {
 /** The LISTEN state in `/proc/net/tcp`. */
 const LISTENS = "0A";
 
+/** How many other ranges of ports are tried for the advice. */
+const RANGES_TRIED = 30;
+
+interface Start {
+  readonly host: string;
+  /** The arguments of the command, which the advice repeats with other ports. */
+  readonly args: readonly string[];
+}
+
 /** Throws CommandError if any port of these nodes is already in use. */
 export function refuseTakenPorts(
   nodes: readonly Pick<NodePlan, "port" | "redisPort">[],
-  host: string,
+  { host, args }: Start,
 ): void {
   const ports = nodes.map(({ port }) => port);
   const redisPorts = nodes.flatMap(({ redisPort }) => redisPort ?? []);
@@ -26,26 +40,52 @@ export function refuseTakenPorts(
       `Port ${twice} would serve both HTTP and Redis. Set --port and --redis-port further apart.`,
     );
   }
-  refuseTaken(ports, host, "--port");
-  refuseTaken(redisPorts, host, "--redis-port");
-}
-
-function refuseTaken(wanted: readonly number[], host: string, flag: string): void {
-  const taken = findTakenPorts(host, wanted);
+  const taken = findTakenPorts(host, [...ports, ...redisPorts]);
   const [first] = taken;
   if (first === undefined) return;
   if (first.reason !== "EADDRINUSE") {
     throw new UsageError(`Can't listen on ${host}:${first.port} (${first.reason}).`);
   }
-  const ports = taken.map(({ port }) => port);
+  const problem = whoListens(taken.map(({ port }) => port));
+  const http = usableRange(ports, host, redisPorts);
+  const redis = http && usableRange(redisPorts, host, http);
+  if (http === undefined || redis === undefined) {
+    throw new UsageError(`${problem}, or choose other ports with --port and --redis-port.`);
+  }
+  let words = args;
+  if (http[0] !== ports[0]) words = withPort(words, "--port", http);
+  if (redis[0] !== redisPorts[0]) words = withPort(words, "--redis-port", redis);
+  throw new UsageError(`${problem}, or use other ports: ${kvnode(...words.map(shellWord))}`);
+}
+
+/** Moves the ports up until all are free, and none is reserved or blocked by browsers. */
+export function usableRange(
+  wanted: readonly number[],
+  host: string,
+  reserved: readonly number[],
+): readonly number[] | undefined {
+  const isAllowed = (port: number) =>
+    port <= 65_535 && !BLOCKED_PORTS.has(port) && !reserved.includes(port);
+  for (let step = 0; step <= RANGES_TRIED; step++) {
+    const ports = wanted.map((port) => port + step * PORT_STEP);
+    if (ports.every(isAllowed) && findTakenPorts(host, ports).length === 0) return ports;
+  }
+  return undefined;
+}
+
+/** Sets the flag to the lowest of the ports. */
+function withPort(args: readonly string[], flag: string, ports: readonly number[]): string[] {
+  const others = args.filter((arg, at) => arg.split("=")[0] !== flag && args[at - 1] !== flag);
+  return [...others, flag, String(ports.toSorted((a, b) => a - b)[0])];
+}
+
+function whoListens(ports: readonly number[]): string {
   const [holder, ...others] = holdersOf(ports);
   const who = holder === undefined ? "Another process" : showHolder(holder);
   const alone = others.length === 0;
   const listen = alone ? "is" : `and ${count(others.length, "other")} are`;
-  throw new UsageError(
-    `${who} ${listen} already listening on port ${ports.join(", ")}. Stop ` +
-      `${alone ? "it" : "them"}, or use other ports with ${flag} ${(wanted[0] ?? 0) + 1000}.`,
-  );
+  const stop = `Stop ${alone ? "it" : "them"}`;
+  return `${who} ${listen} already listening on port ${ports.join(", ")}. ${stop}`;
 }
 
 /** Returns the ports that can't be bound on this host, each with the error code. */

@@ -4,11 +4,11 @@ import { formatDuration } from "#base/duration.ts";
 import { CommandError, UsageError } from "#base/exit-code.ts";
 import { invariant } from "#base/invariant.ts";
 import { stopSignals } from "#base/stop-signals.ts";
+import { kvnode } from "#base/terms.ts";
 import type { LinkRule } from "#server/contracts/link-rules.ts";
 import { colors, printNote } from "../../cli/io/output.ts";
 import { UntrustedError } from "../../cli/nodes/errors.ts";
 import { NodeClient } from "../../cli/nodes/node-client.ts";
-import { commandForUser } from "../../cli/process.ts";
 import { ChildNode } from "./child-node.ts";
 import { showLogLine, showPartitionedLine } from "./log-lines.ts";
 import { type NodePlan, settingsOf } from "./node-plan.ts";
@@ -232,7 +232,7 @@ export class RunningCluster {
       return;
     }
     const others = this.#ready ? " The other nodes keep running." : "";
-    const again = `${commandForUser()} serve --node-id ${node.plan.id}`;
+    const again = kvnode("serve --node-id", node.plan.id);
     printNote(
       `${name} exited ${end}.${others} To start it again: ${settingsOf(node.plan)} ${again}`,
     );

@@ -1,12 +1,13 @@
 /** The summary that `kvnode cluster` prints once all nodes are ready. */
 
 import { formatDuration } from "#base/duration.ts";
+import { kvnode } from "#base/terms.ts";
 import { shellWord } from "#base/words.ts";
 import type { ControllerStatus } from "#core/contracts/api/status.ts";
 import { redisUrlOf } from "#server/config/read-settings.ts";
 import type { CommonSettings } from "#server/config/settings.ts";
 import { colors, count, printLine, printTable } from "../../cli/io/output.ts";
-import { commandForUser } from "../../cli/process.ts";
+import { DEFAULT_NODE } from "../../cli/options/client-options.ts";
 import type { ChildNode } from "./child-node.ts";
 import type { StartedGroup } from "./group-leader.ts";
 import { addressOf } from "./node-plan.ts";
@@ -50,8 +51,8 @@ export function printWelcome({ plan, nodes }: RunningCluster, welcome: Welcome, 
 
 export function welcomeToGroup({ settings }: ClusterPlan, group: StartedGroup): Welcome {
   const { leaderUrl: url, writeQuorum, followers, others, removed } = group;
-  const [program, curl] = [commandForUser(), curlFor(settings)];
-  const at = /^http:.*:5000$/.test(url) ? "" : ` --node ${url}`;
+  const [program, curl] = [kvnode(), curlFor(settings)];
+  const at = url === DEFAULT_NODE && !process.env.KVNODE_URL ? "" : ` --node ${url}`;
   const other = others[1] ?? others[0];
   const examples = [
     `${curl} -X PUT ${url}/kv/greeting -H 'content-type: application/json' -d '{"value":"hello"}'`,
@@ -68,7 +69,7 @@ export function welcomeToPartitioned(
   { plan, workers }: RunningCluster,
   { partitions, replicas, writeQuorum }: NonNullable<ControllerStatus["cluster"]>,
 ): Welcome {
-  const [program, url] = [commandForUser(), plan.nodes[0].address];
+  const [program, url] = [kvnode(), plan.nodes[0].address];
   const [first, victim, last] = [workers[0], workers[1] ?? workers[0], workers.at(-1)];
   return {
     summary:
@@ -111,7 +112,7 @@ export function welcomeToAutoFailover(
 
 export function failoverExamples(running: RunningCluster, leader: string, other?: ChildNode) {
   const leading = running.nodes.find(({ plan }) => plan.id === leader);
-  const [program, at] = [commandForUser(), `--node ${(other ?? leading)?.plan.address}`];
+  const [program, at] = [kvnode(), `--node ${(other ?? leading)?.plan.address}`];
   return [
     `${program} put greeting hello ${at}`,
     `kill -9 ${leading?.pid}    # kills the leader; another takes over in about a second`,

@@ -1,5 +1,7 @@
 /** Shows a grade in the terminal, and as a self-contained HTML page. */
+
 import { maxOf } from "#base/arrays.ts";
+import { kvnode } from "#base/terms.ts";
 import { colors, printable, printLine, showKey, tableLines } from "../../cli/io/output.ts";
 import { pageOf } from "../prove/report.ts";
 import { type Grade, verdictOf } from "./findings.ts";
@@ -22,8 +24,8 @@ const LESSON_INDENT = "    ";
 const COMMIT_DIGITS = 12;
 const LATENCY_HEADINGS = ["quorum", "writes", "mean", "theory"];
 
-const LINKS_NOTE =
-  "Links to 127.0.0.1 need a running kvnode: run kvnode cluster, or npm start in its folder.";
+const linksNote = () =>
+  `Links to 127.0.0.1 need a running kvnode: run ${kvnode("cluster")}, or npm start in its folder.`;
 
 export function printGrade(grade: Grade): void {
   for (const check of grade.checks) {
@@ -41,7 +43,7 @@ export function printGrade(grade: Grade): void {
 }
 
 function linksNotesOf({ checks }: Grade): string[] {
-  return checks.some(({ link }) => link?.includes("//127.0.0.1")) ? [LINKS_NOTE] : [];
+  return checks.some(({ link }) => link?.includes("//127.0.0.1")) ? [linksNote()] : [];
 }
 
 function checkLine({ name, result, required, summary }: Check): string {

@@ -1,6 +1,7 @@
 /** The lesson endpoints of the console. */
 
 import { UsageError } from "#base/exit-code.ts";
+import { kvnode } from "#base/terms.ts";
 import type { LessonsAnswer } from "#server/contracts/lessons.ts";
 import { type LabRoutes, withBody } from "../faults/lab-api.ts";
 import type { LocalLab } from "../faults/local-lab.ts";
@@ -30,14 +31,14 @@ const KEEPS_DATA =
   "Some lessons lose data on purpose, so lessons are disabled with --data-dir. Start " +
   "another cluster without it.";
 
-const NO_LEADER =
-  "Lessons need a single group with manual failover. Start one by running kvnode cluster " +
-  "without flags.";
+const noLeader = () =>
+  "Lessons need a single group with manual failover. Start one by running " +
+  `${kvnode("cluster")} without flags.`;
 
 /** Nothing is restored once the cluster has `ended`. */
 export function lessonRoutes(lab: LocalLab, ended: AbortSignal): LabRoutes {
   const runner = new LessonRunner(lab, ended);
-  const refused = lab.partitioned ? NO_LEADER : lab.keepsData ? KEEPS_DATA : null;
+  const refused = lab.partitioned ? noLeader() : lab.keepsData ? KEEPS_DATA : null;
   const lessons = LESSONS.map(({ play: _, correctChoice: __, ...view }) => view);
   const answer = (): LessonsAnswer => {
     return { lessons, run: runner.run, changes: runner.changes, refused };

@@ -2,6 +2,7 @@
 
 import { bytesOfKey, exactKey } from "#base/binary-keys.ts";
 import { CommandError, EXIT } from "#base/exit-code.ts";
+import { kvnodeAtNode } from "#base/terms.ts";
 import type { StatusAnswer, WorkerStatus } from "#core/contracts/api/status.ts";
 import { pathWith } from "../../../client/keys.ts";
 import { NodeOrder } from "../../../client/rounds.ts";
@@ -73,7 +74,9 @@ export class Target {
     const statuses = [...new Map(all.map((it) => [it.node, it])).values()];
     const led = statuses.reduce((sum, { primaries = 0 }) => sum + primaries, 0);
     if (led >= (own.cluster?.partitions ?? 0)) return statuses;
-    throw new CommandError("Some partitions have no primary that responds: see kvnode status.");
+    throw new CommandError(
+      `Some partitions have no primary that responds: see ${kvnodeAtNode("status")}.`,
+    );
   }
 
   /** A follower may lack keys that were confirmed. Like a write, this waits out a failover. */
@@ -87,7 +90,10 @@ export class Target {
           : client.at(client.url);
       const result = await read(node);
       if (/leader|worker/.test((await node.status()).role)) return result;
-      throw new CommandError("The group has no leader: see kvnode status.", EXIT.unreachable);
+      throw new CommandError(
+        `The group has no leader: see ${kvnodeAtNode("status")}.`,
+        EXIT.unreachable,
+      );
     };
     return retry(new NodeOrder([client.url]), attempt, {
       pauseMs: RETRY.everyMs,

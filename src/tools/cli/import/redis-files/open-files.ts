@@ -1,8 +1,10 @@
 /** Finds out which of Redis's files are meant, and opens them as one sequence of records. */
+
 import { closeSync, openSync, readdirSync, readSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { succeeds } from "#base/attempt.ts";
+import { kvnode } from "#base/terms.ts";
 import { findAppendOnly } from "#server/redis-aof/find.ts";
 import { readRdb, verifyRdb } from "#server/redis-files/rdb/read.ts";
 import { RedisFileError, type RedisRecord } from "#server/redis-files/records.ts";
@@ -38,7 +40,7 @@ export async function openRecords(
   if (state.isMarked) {
     printNote(
       "Warning: kvnode has accepted writes that these append-only files lack. To get those " +
-        "writes too, export them from the running node with kvnode export.",
+        `writes too, export them from the running node with ${kvnode("export")}.`,
     );
   }
   return () => state.records();
