@@ -52,7 +52,9 @@ export function printWelcome({ plan, nodes }: RunningCluster, welcome: Welcome, 
 export function welcomeToGroup({ settings }: ClusterPlan, group: StartedGroup): Welcome {
   const { leaderUrl: url, writeQuorum, followers, others, removed } = group;
   const [program, curl] = [kvnode(), curlFor(settings)];
-  const at = url === DEFAULT_NODE && !process.env.KVNODE_URL ? "" : ` --node ${url}`;
+  // With a second node, the commands still work after the user has killed the leader.
+  const nodes = [url, ...others.slice(0, 1).map(({ plan }) => plan.address)].join(",");
+  const at = url === DEFAULT_NODE && !process.env.KVNODE_URL ? "" : ` --node ${nodes}`;
   const other = others[1] ?? others[0];
   const examples = [
     `${curl} -X PUT ${url}/kv/greeting -H 'content-type: application/json' -d '{"value":"hello"}'`,
