@@ -19,7 +19,7 @@ import { dirname, join } from "node:path";
  */
 export const LISTED = {
   quick: [
-    // The only tests of real nodes in `npm test`.
+    // The only tests of real nodes in `npm test` and plain `bun test`.
     "smoke/",
     // Unlike the rest of its folder, this only reads files.
     "deploy/platforms.test.ts",
@@ -81,6 +81,7 @@ export const LISTED = {
     "simulation/weeks.test.ts",
     "unit/tools/cli/status-recovery.test.ts",
     // Installs, and deployments with systemd, HAProxy, Prometheus and Kubernetes.
+    "package/fresh-clone.test.ts",
     "package/install.test.ts",
     "deploy/",
     "process/recipe/recipe.test.ts",
