@@ -149,9 +149,14 @@ describe("the docs", () => {
     expect(lost.map(({ file, path }) => `${file}: ${path}`)).toEqual([]);
   });
 
-  test("have a reading list of six files, each with the functions that it names", () => {
-    const items = read("docs/start/reading.md").match(/^\d\. .*(\n +.*)*/gm) ?? [];
-    expect(items).toHaveLength(6);
+  test("have a reading list whose files define the functions that it names", () => {
+    const page = read("docs/start/reading.md");
+    const items = page.match(/^\d\. .*(\n +.*)*/gm) ?? [];
+    const pseudocode = /```text\n([^`]+)\n```/.exec(page)?.[1] ?? "";
+    for (const line of pseudocode.split(/\n+/)) {
+      const [number, name] = line.split(/ +/).slice(-2);
+      expect(items[Number(number) - 1]).toContain(`\`${name}\``);
+    }
     for (const item of items) {
       const [, file = ""] = /`(src\/\S+\.ts)`/.exec(item) ?? [];
       const named = [...item.matchAll(/`(#?\w+)\(\)`/g)].map(([, name = ""]) => name);
