@@ -1,6 +1,6 @@
 /** The lab's commands, each in a copy of the project without node_modules, with only Bun. */
 import { describe, expect, test } from "bun:test";
-import { cpSync, existsSync, readdirSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { call } from "../support/http/call.ts";
 import { freePorts } from "../support/processes/free-port.ts";
@@ -43,6 +43,17 @@ function freshClone(): string {
 const bun = onlyBun(newDirectory(), await installOlderBun());
 
 describe.if(has("git"))(`in a fresh clone with only Bun ${OLDER_BUN}`, () => {
+  test(
+    "bun test passes, and includes the lab's integration test",
+    async () => {
+      const clone = freshClone();
+      expect(await outputOf(bun(clone, "test"))).toContain("bun run test:all");
+      const report = readFileSync(join(clone, "dist/reports/quick.xml"), "utf8");
+      expect(report).toContain("test/smoke/lab.test.ts");
+    },
+    HANG_GUARD_MS,
+  );
+
   test(
     "bun run build writes the executable, which bun start runs",
     async () => {
