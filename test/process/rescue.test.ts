@@ -1,6 +1,7 @@
 /** `kvnode backup --stale` at a node that has restarted in the middle of a catch-up. */
 import { expect, test } from "bun:test";
 import { join } from "node:path";
+import { useNodeFlags } from "#base/terms.ts";
 import { emptyRecord } from "#core/contracts/protocol/group-record.ts";
 import { Replica } from "#core/entries/replica.ts";
 import { createMemoryStorage } from "#core/storage/memory.ts";
@@ -51,6 +52,8 @@ test.each(times(12, (at) => 1_000 * SEED + at))(
     const file = join(newDirectory(), "rescued.kvbackup");
     await Bun.write(file, await (await fetch(`${node.url}/backup?level=local`)).text());
     await using target = await startHttpGroup({ followers: 0, writeQuorum: 0 });
+    // The command names its node in all later advice of this process, which other tests share.
+    using _flags = { [Symbol.dispose]: () => useNodeFlags([]) };
     await commandLine().parseAsync(["restore", file, "--node", target.leader.url], {
       from: "user",
     });
