@@ -35,8 +35,7 @@ test("check succeeds during writes, and still finds a key that differs", async (
     }
   };
   const writers = times(2, write);
-  const check = (wait: string) =>
-    runKvnode(["check", "--wait", wait, "--timeout", "1m", "--node", group.leader.url]);
+  const check = (wait: string) => runKvnode(["check", "--wait", wait, "--node", group.leader.url]);
   try {
     expect(await check("30s")).toMatchObject({ code: 0 });
     await post(`${group.followers[0]?.url}/replicate`, { key: "stray", value: 1, version: 1 });
