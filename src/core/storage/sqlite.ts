@@ -373,7 +373,7 @@ class SqliteStorage implements DiskStorage {
     }
   }
 
-  /** Ignores disk errors, for which the next commit or start makes up from the log. */
+  /** Ignores disk errors, because the next commit or start repeats the work from the log. */
   #quietly(end: () => void): boolean {
     try {
       end();

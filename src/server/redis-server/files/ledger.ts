@@ -35,7 +35,7 @@ export interface Contents {
   readonly wasMember?: boolean;
   /** Whether this directory was filled from no files, or from files that kvnode had seen before. */
   readonly isReload?: boolean;
-  /** Whether release 0.8 has run here, which promised that whatever `appendfsync` said. */
+  /** Set if an earlier run, such as one of release 0.8, promised a sync for each write. */
   readonly syncsEachWrite?: boolean | undefined;
   readonly saving?: Saving | undefined;
 }

@@ -68,7 +68,7 @@ export interface LeaderCommandParts {
   readonly clientLimits: { connectionsMax: number; idleSeconds: number };
   readonly budgets: Budgets;
   readonly durable: boolean;
-  /** Set if this node began alone, when it may reply to a write before it has synced that write. */
+  /** Set on a `kvnode redis-server` that started alone. Such a node may reply before it syncs. */
   readonly syncs?: LocalSyncs | undefined;
   /** The fields of INFO that describe Redis's files, if the node writes those. */
   readonly persistence?: (() => Readonly<Record<string, string | number>>) | undefined;
