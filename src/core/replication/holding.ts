@@ -19,9 +19,12 @@ export interface LoadStep {
 
 /** Stored entries that are already in a replica. */
 export class LoadedEntries implements Iterable<Entry> {
+  /** The highest sequence number among the entries. */
+  readonly newest: number;
   #replica: Replica | undefined;
 
   constructor(replica: Replica) {
+    this.newest = replica.newest;
     this.#replica = replica;
   }
 
@@ -86,16 +89,16 @@ export interface Holding {
   readonly partlyApplied?: boolean;
 }
 
-function replicaOf({ entries, file }: StoredGroup): Replica {
-  if (entries instanceof LoadedEntries) return entries.take();
+export function loadAtOnce({ entries, file }: StoredGroup): LoadedEntries {
+  if (entries instanceof LoadedEntries) return entries;
   const steps = loadInSteps(entries, file);
   let step = steps.next();
   while (!step.done) step = steps.next();
-  return step.value.take();
+  return step.value;
 }
 
 export function holdingOf(stored: StoredGroup): Holding {
-  const [{ record }, replica] = [stored, replicaOf(stored)];
+  const [{ record }, replica] = [stored, loadAtOnce(stored).take()];
   const { syncedEpoch: epoch, watermark, commitWatermark, partlyApplied = false } = record;
   replica.removals.keys.raise((record.rolledBack ?? record).watermark);
   replica.raiseHorizon(record.horizon ?? 0);

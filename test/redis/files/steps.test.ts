@@ -263,3 +263,19 @@ test("the default save rules apply to append-only files without any save rule", 
   expect(keysIn(findAppendOnly(join(directory, "appendonlydir")).paths[0] ?? "")).toBe(1);
   expect(readdirSync(directory)).not.toContain("dump.rdb");
 });
+
+test("a kill right after a save keeps the later writes, although the watermark lags", async () => {
+  const directory = newDirectory();
+  await using node = await start(directory);
+  // While the clock stands still, only the 1st, 2nd, 4th, 8th … commit stores the watermark.
+  const clock = spyOn(performance, "now").mockReturnValue(performance.now());
+  for (let count = 0; count < 40; count++) await node.ask("INCR count");
+  await node.ask("SAVE");
+  await node.ask("INCR count");
+  const killed = copyOf(directory);
+  clock.mockRestore();
+  await node.stop();
+  await using restarted = await start(killed);
+  expect(await restarted.ask("GET count")).toBe("41");
+  expect(restarted.events()).not.toContain("redis.data_mismatched");
+});

@@ -8,6 +8,7 @@ import type { Logger } from "#base/logging/log.ts";
 import { catchStopSignals } from "#base/stop-signals.ts";
 import { type GroupChange, StorageError } from "#core/contracts/interfaces/storage.ts";
 import { clockOriginOf, inheritClockOrigin } from "#core/engine/wall-clock.ts";
+import { loadAtOnce } from "#core/replication/holding.ts";
 import { overdraftOf } from "#core/replication/resources/memory.ts";
 import type { DeferredSyncs } from "#core/storage/deferral.ts";
 import { lockDirectory } from "#core/storage/directory-lock.ts";
@@ -169,8 +170,10 @@ class NodeWithFiles implements Extension {
       this.#syncs.committed(changes);
     };
     const load = () => {
-      const groups = [...storage.load()];
-      const sequence = groups.find(({ group }) => group === 0)?.record.watermark ?? 0;
+      const groups = [...storage.load()].map((it) => ({ ...it, entries: loadAtOnce(it) }));
+      const own = groups.find(({ group }) => group === 0);
+      // The watermark is stored only periodically, and the newest entry may have been purged.
+      const sequence = own ? Math.max(own.record.watermark, own.entries.newest) : 0;
       const problem = loads ? undefined : whyOlderThanSave(survey, sequence);
       if (problem !== undefined) throw new StorageError(problem, { damage: "mismatch" });
       return groups;
