@@ -19,9 +19,11 @@ function ownRange(): readonly [number, number] {
   return [first, first + share];
 }
 
-const unavailable = new Set(BLOCKED_PORTS);
+const blocked = new Set(BLOCKED_PORTS);
+/** In the order in which they were returned. */
+const returned = new Set<number>();
 
-/** An unused port that this process has not returned before. */
+/** An unused port that this process has not returned before, unless it has run out of ports. */
 export function freePort(): number {
   return freePorts(1)[0] as number;
 }
@@ -36,14 +38,26 @@ export function freePorts(count: number): readonly number[] {
  * unused ports left, so a test must not ask for those in between.
  */
 export function freePortsAt(offsets: readonly number[]): readonly number[] {
+  let ports = search(offsets);
+  if (ports === undefined) {
+    // The long tier runs in one process, and one of its files alone takes about 5,000 ports.
+    for (const port of [...returned].slice(0, returned.size / 2)) returned.delete(port);
+    ports = search(offsets);
+  }
+  if (ports === undefined) {
+    throw new Error(`found no ${offsets.length} free ports between ${LOWEST} and ${HIGHEST}`);
+  }
+  for (const port of ports) returned.add(port);
+  return ports;
+}
+
+function search(offsets: readonly number[]): readonly number[] | undefined {
   const span = Math.max(...offsets) + 1;
   for (let attempt = 0; attempt < 200; attempt++) {
     const first = LOWEST + Math.floor(Math.random() * (HIGHEST - LOWEST - span));
     const ports = offsets.map((offset) => first + offset);
-    if (ports.some((port) => unavailable.has(port)) || findTakenPorts(HOST, ports).length > 0)
-      continue;
-    for (const port of ports) unavailable.add(port);
-    return ports;
+    if (ports.some((port) => blocked.has(port) || returned.has(port))) continue;
+    if (findTakenPorts(HOST, ports).length === 0) return ports;
   }
-  throw new Error(`found no ${offsets.length} free ports between ${LOWEST} and ${HIGHEST}`);
+  return undefined;
 }
