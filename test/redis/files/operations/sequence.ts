@@ -15,7 +15,16 @@ import {
 import { REFERENCES } from "../../../support/processes/references.ts";
 import { waitUntil } from "../../../support/runner/wait-until.ts";
 import { allowedAtStart, type Configuration, type LastRun, persists } from "./expectation.ts";
-import { AOF, contentsOf, holds, type Name, RDB, RESTORES, replaceVolume } from "./volumes.ts";
+import {
+  AOF,
+  contentsOf,
+  copyVolume,
+  holds,
+  type Name,
+  RDB,
+  RESTORES,
+  replaceVolume,
+} from "./volumes.ts";
 
 const REDIS = { program: REFERENCES["Redis 7.4"].program };
 const SIDES = ["oracle", "subject"] as const;
@@ -288,8 +297,7 @@ export class Sequence {
 
   #backUp(): Backup {
     const copies = { oracle: this.#newDirectory(), subject: this.#newDirectory() };
-    for (const side of SIDES)
-      runShell(RESTORES["cp -p"](this.#directories[side], "."), copies[side]);
+    for (const side of SIDES) copyVolume(this.#directories[side], copies[side]);
     return { ...copies, last: this.#last, isSettled: this.#isSettled };
   }
 

@@ -21,6 +21,16 @@ export function holds(directory: string, name: Name): boolean {
   return existsSync(join(directory, name));
 }
 
+/** A running node may remove its snapshot file after `cp` has listed it. The copy must work too. */
+export function copyVolume(directory: string, copy: string): void {
+  try {
+    runShell(`LC_ALL=C ${RESTORES["cp -p"](directory, ".")}`, copy);
+  } catch (error) {
+    const { stderr } = error as { stderr: Buffer };
+    if (!/^cp: .*kvnode\.snapshot-\d+.*No such file.*\n$/.test(String(stderr))) throw error;
+  }
+}
+
 export function replaceVolume(directory: string, backup: string): void {
   runShell(`rm -rf ./* && ${RESTORES.cp(backup, ".")}`, directory);
 }
