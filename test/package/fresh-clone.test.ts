@@ -1,6 +1,6 @@
 /** The lab's commands, each in a copy of the project without node_modules, with only Bun. */
 import { describe, expect, test } from "bun:test";
-import { cpSync, existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { call } from "../support/http/call.ts";
 import { freePorts } from "../support/processes/free-port.ts";
@@ -22,11 +22,25 @@ async function outputOf(run: KvnodeProcess): Promise<string> {
   return stdout;
 }
 
+/**
+ * Without Node, Bun links `node` to itself in a fixed folder. The older Bun never renews that link,
+ * which an earlier run of this file leaves pointing into a deleted directory.
+ */
+function removeBrokenLinks(executable: string): void {
+  const [, commit] = Bun.spawnSync([executable, "--revision"]).stdout.toString().trim().split("+");
+  for (const name of ["node", "bun"]) {
+    const link = `/tmp/bun-node-${commit}/${name}`;
+    if (!existsSync(link)) rmSync(link, { force: true });
+  }
+}
+
 async function installOlderBun(): Promise<string> {
   const folder = newDirectory();
   writeFileSync(join(folder, "package.json"), "{}");
   await outputOf(onlyBun(newDirectory())(folder, "add", `bun@${OLDER_BUN}`));
-  return join(folder, "node_modules/.bin/bun");
+  const executable = join(folder, "node_modules/.bin/bun");
+  removeBrokenLinks(executable);
+  return executable;
 }
 
 /** Copies the working tree, except for the files that git ignores. */
