@@ -33,9 +33,9 @@ export class VirtualWorld {
    */
   readonly nextRandom = () => createSeededRandom(Math.floor(this.#random.next() * 2 ** 32));
 
-  /** New links to this address get a round trip of 600 ms, and the handshake of a secured node. */
-  moveAway(address: string): void {
-    const line = new VirtualLine(this.clock, 100 * MBIT, 600);
+  /** New links to this address get this round trip, and the handshake of a secured node. */
+  moveAway(address: string, roundTripMs = 600): void {
+    const line = new VirtualLine(this.clock, 100 * MBIT, roundTripMs);
     line.handshakeSteps = 5;
     this.virtualLines.set(address, line);
   }

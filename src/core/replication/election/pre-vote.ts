@@ -36,8 +36,10 @@ import {
 import { electionTimeouts } from "./timeouts.ts";
 import { type ElectionDecision, newestMembership, VoteCount } from "./vote-count.ts";
 
+/** How long it normally takes to connect to the previous leader and to get its reply. */
+const CONTACT_MS = 150;
 /** How long an assigned primary waits for the previous leader to commit its pending writes. */
-export const LAST_LEADER_MS = HANDOVER_MS + 150;
+export const LAST_LEADER_MS = HANDOVER_MS + CONTACT_MS;
 
 /** The candidate's next step after the pre-vote. */
 export type PreVoteResult =
@@ -260,9 +262,14 @@ export class PreVote {
   get #waitsForLastLeader(): boolean {
     const peer = this.#lastLeader;
     if (peer === undefined) return false;
-    const disk = this.#options.state.options.dialerDisk(peer.address);
-    const waitMs = LAST_LEADER_MS + slowDiskAllowanceMs(disk);
-    return this.awaitsTransfer || (!this.#answers.has(peer.slot) && this.#elapsedMs < waitMs);
+    if (this.awaitsTransfer) return true;
+    if (this.#answers.has(peer.slot)) return false;
+    const allowanceMs = slowDiskAllowanceMs(this.#options.state.options.dialerDisk(peer.address));
+    if (this.#elapsedMs < LAST_LEADER_MS + allowanceMs) return true;
+    // The leader accepts writes until the handshake ends and `preVote` arrives. Early steps do not
+    // count, because the port of a frozen process accepts a connection too.
+    const withinMs = Math.min(HANDSHAKE_STEP_MS + allowanceMs, this.#elapsedMs - CONTACT_MS);
+    return peer.hasAdvancedWithin(withinMs);
   }
 
   /** Decides for an empty node, based on what the other members have stored. */

@@ -186,6 +186,32 @@ describe("a planned handover", () => {
     }
   });
 
+  test("fails no write if the new primary is slow to connect to the old one", async () => {
+    const workers = await withKey();
+    workers.moveAway("http://a");
+    workers.assign({ generation: 2, primary: "b", members: ABC, earlier: earlier(1) });
+    const old = workers.leader("a");
+    for (let at = 0; at < 1_000 && !old.handsOver; at++) {
+      await write(workers, "a", `k${at}`);
+      await workers.clock.advance(10);
+    }
+    expect(old.handsOver).toBe(true);
+    await workers.untilOpen("b", 1_000);
+  });
+
+  test.each([
+    ["at once, as a frozen process does", 1, 1_000],
+    ["slowly", 600, 4_500],
+  ])("completes if a silent primary's port answers %s", async (_, roundTripMs, limitMs) => {
+    const workers = await withKey();
+    workers.moveAway("http://a", roundTripMs);
+    workers.assign({ generation: 2, primary: "b", members: ABC, earlier: earlier(1) }, ["b", "c"]);
+    await workers.clock.advance(2 * roundTripMs);
+    workers.network.stall("http://a");
+    await workers.untilOpen("b", limitMs - 2 * roundTripMs);
+    expect(workers.valueAt("b", "k")).toBe('"k"');
+  });
+
   test("a draining primary refuses writes as safe to retry", async () => {
     const workers = await bootstrapped();
     workers.leader("a").handOver(() => {});
