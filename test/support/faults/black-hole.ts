@@ -35,10 +35,12 @@ export async function openBlackHole(): Promise<BlackHole> {
   const halfOpen = () => {
     // The table also lists other processes, which may be retrying a port that was free before.
     const own = new Set(readdirSync("/proc/self/fd").map(inodeOf));
-    return readFileSync("/proc/self/net/tcp", "utf8")
+    const rows = readFileSync("/proc/self/net/tcp", "utf8")
       .split("\n")
       .map((line) => line.trim().split(/\s+/))
-      .filter((row) => row[2]?.endsWith(remote) && row[3] === SYN_SENT && own.has(row[9])).length;
+      .filter((row) => row[2]?.endsWith(remote) && row[3] === SYN_SENT && own.has(row[9]));
+    // The table is not a snapshot: it can list a socket twice while other sockets are opened.
+    return new Set(rows.map((row) => row[9])).size;
   };
 
   const sockets = Array.from({ length: CONNECTION_ATTEMPTS }, () => {
