@@ -11,7 +11,7 @@ import { isVoter } from "../../entries/group/membership.ts";
 import type { Member } from "../../links/peer-link.ts";
 import { configuredMembers, inPlace } from "../members.ts";
 import type { GroupView } from "./hosts.ts";
-import { everybody } from "./vote-count.ts";
+import { everybody, VoteCount } from "./vote-count.ts";
 
 export interface Campaign {
   /** All members that may vote, including this node. */
@@ -50,6 +50,18 @@ export interface AssignedElection {
 /** Returns the replica number of the member in this slot, or 0 without a controller. */
 export function copyOf({ assigned }: Campaign, slot: number): number {
   return assigned?.copies.get(slot) ?? 0;
+}
+
+export function addressesOf({ members }: Campaign, slots: readonly number[]): string[] {
+  return slots.map((at) => members.find(({ slot }) => slot === at)?.address ?? "?");
+}
+
+export function newVoteCount(campaign: Campaign, state: GroupView): VoteCount {
+  const { slot, electorates, assigned, automatic: quorate = false } = campaign;
+  const inMemory = !state.options.durable;
+  const own = state.voteState;
+  const kind = { inMemory, assigned: assigned !== undefined, quorate };
+  return new VoteCount({ slot, electorates, own, ...kind });
 }
 
 /**

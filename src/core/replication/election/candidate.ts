@@ -31,18 +31,16 @@ import { assertRule } from "../assert-rule.ts";
 import type { LeaderClock } from "../clock/leader-clock.ts";
 import { isSuspect } from "../rollback/rollback-check.ts";
 import { grantVote } from "../votes.ts";
-import { type Campaign, copyOf } from "./campaign.ts";
+import { addressesOf, type Campaign, copyOf, newVoteCount } from "./campaign.ts";
 import type { CandidateHost } from "./hosts.ts";
+import { LAST_LEADER_MS, PreVote, type PreVoteEnd, type PreVoteOptions } from "./pre-vote.ts";
 import {
-  addressesOf,
-  LAST_LEADER_MS,
-  newVoteCount,
-  PreVote,
-  type PreVoteEnd,
-  type PreVoteOptions,
+  electionInProgress,
+  lookingForLeader,
+  overtaken,
+  tookTooLong,
   whyUnsafe,
-} from "./pre-vote.ts";
-import { electionInProgress, lookingForLeader, overtaken, tookTooLong } from "./refusals.ts";
+} from "./refusals.ts";
 import { type Victory, victoryOf } from "./state-merge.ts";
 import { type ElectionTimeouts, electionTimeouts } from "./timeouts.ts";
 import type { ElectionDecision, VoteCount } from "./vote-count.ts";
@@ -375,7 +373,7 @@ export class Candidate {
     state.update({ ...promised, slot: this.campaign.slot });
     state.afterwards(() => {
       if (this.#phase === "voting" && this.#epoch === epoch) {
-        this.#voteCount = newVoteCount(this.#options);
+        this.#voteCount = newVoteCount(this.campaign, this.#options.state);
         this.links.peers.forEach((_, index) => {
           this.#requestVote(this.links.slotOf(index));
         });
@@ -453,7 +451,7 @@ export class Candidate {
     const mayWait = this.#nowMs - this.#phaseStartedMs < this.#timeouts.allRepliesMs;
     let decision = voteCount.decide({ force: forced && !mayWait });
     if (decision.step === "wait") {
-      this.#waitBecause(whyUnsafe(decision, this.#options));
+      this.#waitBecause(whyUnsafe(decision, this.campaign, this.#options.state));
       const canAnswer = (slot: number) => this.links.at(slot)?.connected ?? false;
       if (!forced || decision.missing.some(canAnswer)) {
         return;

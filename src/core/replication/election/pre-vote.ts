@@ -19,22 +19,14 @@ import type { PeerLinks } from "../../links/peer-links.ts";
 import { givesWay } from "../founding.ts";
 import { HANDOVER_MS, slowDiskAllowanceMs } from "../leader/handover.ts";
 import { notEnoughReplicas } from "../leader/refusals.ts";
-import { inPlace } from "../members.ts";
+import { addressesIn, inPlace } from "../members.ts";
 import { type Answers, decideBootstrap, emptyNeeded, obstacleToBootstrap } from "./bootstrap.ts";
-import { type Campaign, copyOf } from "./campaign.ts";
+import { addressesOf, type Campaign, copyOf, newVoteCount } from "./campaign.ts";
 import { Deferral } from "./deferral.ts";
 import type { GroupView } from "./hosts.ts";
-import {
-  anotherLeads,
-  conflict,
-  ledWithoutThisNode,
-  notMember,
-  notVoter,
-  tooFewNodes,
-  unsafeElection,
-} from "./refusals.ts";
+import { anotherLeads, conflict, ledWithoutThisNode, notMember, whyUnsafe } from "./refusals.ts";
 import { electionTimeouts } from "./timeouts.ts";
-import { type ElectionDecision, newestMembership, VoteCount } from "./vote-count.ts";
+import { newestMembership } from "./vote-count.ts";
 
 /** How long it normally takes to connect to the previous leader and to get its reply. */
 const CONTACT_MS = 150;
@@ -332,7 +324,7 @@ export class PreVote {
     const { campaign, state } = this.#options;
     const { manual } = campaign;
     const own = state.record.identity;
-    const count = newVoteCount(this.#options);
+    const count = newVoteCount(campaign, state);
     // Two rounds, because a reply that a later one puts in doubt has to be requested again.
     for (let round = 0; round < 2; round++) {
       answers.forEach((reply, slot) => {
@@ -348,46 +340,9 @@ export class PreVote {
     if (decision.step !== "wait") {
       return { step: "vote" };
     }
-    const reason = whyUnsafe(decision, this.#options);
+    const reason = whyUnsafe(decision, campaign, state);
     return { step: manual === undefined ? "wait" : "fail", reason };
   }
-}
-
-export function newVoteCount({ campaign, state }: Omit<PreVoteOptions, "links">): VoteCount {
-  const { slot, electorates, assigned, automatic: quorate = false } = campaign;
-  const inMemory = !state.options.durable;
-  const own = state.voteState;
-  const kind = { inMemory, assigned: assigned !== undefined, quorate };
-  return new VoteCount({ slot, electorates, own, ...kind });
-}
-
-/** Builds the error that names the members needed for a safe election. */
-export function whyUnsafe(
-  decision: Extract<ElectionDecision, { step: "wait" }>,
-  { campaign, state }: Omit<PreVoteOptions, "links">,
-): KvError {
-  if (decision.notVoter) {
-    return notVoter();
-  }
-  if (decision.tooFewReachable) {
-    const silent = addressesOf(campaign, decision.missing);
-    return tooFewNodes(silent, decision.needed - decision.counted.length - decision.empty.length);
-  }
-  const sorted = (slots: readonly number[]) => slots.toSorted((one, other) => one - other);
-  const missing = {
-    silent: addressesOf(campaign, sorted(decision.missing)),
-    empty: addressesOf(campaign, sorted(decision.empty)),
-    needed: decision.needed - decision.counted.length,
-    inMemory: !state.options.durable,
-    unused: decision.unused,
-    catchingUp: !state.empty && state.follower.core.catchingUp,
-    moved: campaign.moved,
-  };
-  return unsafeElection(missing, campaign.manual?.force === false);
-}
-
-export function addressesOf({ members }: Campaign, slots: readonly number[]): string[] {
-  return slots.map((at) => members.find(({ slot }) => slot === at)?.address ?? "?");
 }
 
 /**
@@ -400,10 +355,4 @@ export function livingLeader(answers: Answers, ownAddress: string): string | und
       reply.leader !== "" && reply.leader !== ownAddress && addressesIn(reply).includes(ownAddress),
   );
   return ack?.leader;
-}
-
-/** The addresses of all members, according to this reply. */
-export function addressesIn({ identity, voteState }: StateMessage): readonly string[] {
-  const { membership } = voteState.quorum;
-  return membership?.members.map(({ address }) => address) ?? identity?.members ?? [];
 }

@@ -4,6 +4,9 @@ import { type KvError, refusal } from "#base/errors.ts";
 import { kvnodeAtNode, named } from "#base/terms.ts";
 import { anyOf, list } from "#base/words.ts";
 import { howToMove } from "../members.ts";
+import { addressesOf, type Campaign } from "./campaign.ts";
+import type { GroupView } from "./hosts.ts";
+import type { ElectionDecision } from "./vote-count.ts";
 
 /** This node has no replies from the other members yet. `required` is the write quorum. */
 export function lookingForLeader(required: number): KvError {
@@ -27,7 +30,7 @@ export function tookTooLong(): KvError {
 }
 
 /** The members that are missing for a safe election, as URLs. */
-export interface Missing {
+interface Missing {
   /** Members that do not reply. */
   readonly silent: readonly string[];
   /** Members that reply but have lost their data. */
@@ -44,8 +47,34 @@ export interface Missing {
   readonly moved?: readonly string[] | undefined;
 }
 
+/** Builds the error that names the members needed for a safe election. */
+export function whyUnsafe(
+  decision: Extract<ElectionDecision, { step: "wait" }>,
+  campaign: Campaign,
+  state: GroupView,
+): KvError {
+  if (decision.notVoter) {
+    return notVoter();
+  }
+  if (decision.tooFewReachable) {
+    const silent = addressesOf(campaign, decision.missing);
+    return tooFewNodes(silent, decision.needed - decision.counted.length - decision.empty.length);
+  }
+  const sorted = (slots: readonly number[]) => slots.toSorted((one, other) => one - other);
+  const missing = {
+    silent: addressesOf(campaign, sorted(decision.missing)),
+    empty: addressesOf(campaign, sorted(decision.empty)),
+    needed: decision.needed - decision.counted.length,
+    inMemory: !state.options.durable,
+    unused: decision.unused,
+    catchingUp: !state.empty && state.follower.core.catchingUp,
+    moved: campaign.moved,
+  };
+  return unsafeElection(missing, campaign.manual?.force === false);
+}
+
 /** `asked` is true if an operator started the election. Only then is forcing it suggested. */
-export function unsafeElection(missing: Missing, asked: boolean): KvError {
+function unsafeElection(missing: Missing, asked: boolean): KvError {
   const { silent, empty, needed, moved } = missing;
   // Forcing does not help if the members have moved: the leader could not reach any follower.
   const forceHelps = asked && moved === undefined;
@@ -66,7 +95,7 @@ export function unsafeElection(missing: Missing, asked: boolean): KvError {
 }
 
 /** An automatic election would produce a leader that cannot write. `silent` holds URLs. */
-export function tooFewNodes(silent: readonly string[], needed: number): KvError {
+function tooFewNodes(silent: readonly string[], needed: number): KvError {
   const who = silent.length === 0 ? "the others" : anyOf(silent, Math.max(1, needed));
   return refusal(
     "recovering",

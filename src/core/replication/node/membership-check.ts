@@ -17,7 +17,7 @@ import { memberAt } from "../../entries/group/membership.ts";
 import { dialLink } from "../../links/handshake.ts";
 import type { Link, Network } from "../../links/network.ts";
 import { SILENCE_MAX_MS } from "../../links/peer-connection.ts";
-import { addressesIn } from "../election/pre-vote.ts";
+import { addressesIn } from "../members.ts";
 import { PRE_VOTE } from "../membership/probe.ts";
 import { hasMoved } from "../membership/roster.ts";
 import { Applicants } from "./applicants.ts";

@@ -22,7 +22,7 @@ import {
 import { FEATURE_LEVEL_MIN, isOldLevel } from "../../contracts/protocol/protocol.ts";
 import { dialLink } from "../../links/handshake.ts";
 import type { Link, LinkEvents, Network } from "../../links/network.ts";
-import { addressesIn } from "../election/pre-vote.ts";
+import { addressesIn } from "../members.ts";
 import { PRE_VOTE } from "../membership/probe.ts";
 import type { Node } from "./node.ts";
 
