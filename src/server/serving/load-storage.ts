@@ -11,11 +11,8 @@ import { snapshotsIn, storedBytes } from "#core/storage/data-directory.ts";
 import { createMemoryStorage } from "#core/storage/memory.ts";
 import { snapshotDirectory } from "#core/storage/snapshot-directory.ts";
 import { StorageWithFiles } from "#core/storage/snapshot-files.ts";
-import {
-  type DiskStorage,
-  openSqliteStorage,
-  openSqliteStorageInSteps,
-} from "#core/storage/sqlite.ts";
+import { openSqliteStorage, openSqliteStorageInSteps } from "#core/storage/sqlite.ts";
+import type { DiskStorage } from "#core/storage/sqlite-storage.ts";
 import type { LoadProgress } from "./loading-port.ts";
 import { RestartImage } from "./restart-image.ts";
 

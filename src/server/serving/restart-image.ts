@@ -11,7 +11,7 @@ import { imagePathOf } from "#core/storage/data-directory.ts";
 import { toStorageError } from "#core/storage/disk-error.ts";
 import { type ImageContext, readImage, writeImage } from "#core/storage/image-file.ts";
 import { NoImage } from "#core/storage/image-stream.ts";
-import type { DiskStorage } from "#core/storage/sqlite.ts";
+import type { DiskStorage } from "#core/storage/sqlite-storage.ts";
 import { buildId } from "./build-id.ts";
 
 /**

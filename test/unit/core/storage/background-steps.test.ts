@@ -2,7 +2,7 @@
 import { afterEach, beforeEach, expect, type Mock, spyOn, test } from "bun:test";
 import { levelChange } from "#core/contracts/interfaces/storage.ts";
 import { EntryTable } from "#core/storage/entry-table.ts";
-import type { DiskStorage } from "#core/storage/sqlite.ts";
+import type { DiskStorage } from "#core/storage/sqlite-storage.ts";
 import { walBytes } from "#core/storage/wal.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../../support/runner/temporary-directory.ts";
 import { copyTo, databaseIn, hasLog, keptIn, open } from "./node-files.ts";

@@ -8,7 +8,8 @@ import {
   type GroupChange,
   StorageError,
 } from "#core/contracts/interfaces/storage.ts";
-import { type DiskStorage, openSqliteStorage } from "#core/storage/sqlite.ts";
+import { openSqliteStorage } from "#core/storage/sqlite.ts";
+import type { DiskStorage } from "#core/storage/sqlite-storage.ts";
 import { hasLinux } from "../../../support/runner/needs.ts";
 import { type Kept, keptBy, StorageModel } from "./storage-model.ts";
 

@@ -1,0 +1,401 @@
+/**
+ * Durable storage: one SQLite file in the node's data directory, plus a commit log of the changes
+ * that are not in it yet. When `commit` returns, the changes are synced to disk, unless
+ * syncs are deferred.
+ */
+
+import { dirname } from "node:path";
+import { FLUSHES_DRIVE } from "#base/files/drive.ts";
+import {
+  type Compacting,
+  type GroupChange,
+  type RowStorage,
+  StorageError,
+  type StoredGroup,
+} from "../contracts/interfaces/storage.ts";
+import type { Entry } from "../entries/formats/entry.ts";
+import {
+  Compaction,
+  type CompactionLimits,
+  emptyWalIfShort,
+  nearlyFull,
+  spareDiskBytes,
+} from "./compaction.ts";
+import { removeImage, replaceDatabase } from "./data-directory.ts";
+import { type DirectoryOptions, openDatabase } from "./database.ts";
+import type { Deferral, DeferredSyncs } from "./deferral.ts";
+import type { DirectoryLock } from "./directory-lock.ts";
+import { DamagedRow, isDamage, toStorageError } from "./disk-error.ts";
+import { applyToTables, toLogged } from "./group-changes.ts";
+import { LoggedCommits, spanBytesFor } from "./logged-commits.ts";
+import { Reconnecting } from "./reconnecting.ts";
+import { recordFromJson } from "./record-json.ts";
+import { VERSION_FOR } from "./schema.ts";
+import { Sides } from "./sides.ts";
+import { Tables } from "./tables.ts";
+import { removeTornMark } from "./torn-mark.ts";
+import type { Transactions } from "./transactions.ts";
+
+/** A step takes a few tenths of a millisecond. */
+const VERIFIED_BYTES = 16 * 1024;
+
+export interface DiskStorage extends Required<Omit<RowStorage, "files">> {
+  /** Undefined without a log. */
+  readonly deferred: DeferredSyncs | undefined;
+  /**
+   * Reads the rows of a group that had this many entries at startup, and yields the bytes of each
+   * step. Commits may run in between. Throws StorageError; after damage, so does every commit.
+   */
+  verifying(group: number, entries: number): Generator<number>;
+  /** Calls `wake` after a commit that leaves work for `checkpointAhead`, or a background sync. */
+  onCheckpointDue(wake: () => void): void;
+  /**
+   * Takes a short step of the log's checkpoint, which a commit would otherwise have to. Returns
+   * whether another is due. Throws StorageError, which loses nothing.
+   */
+  checkpointAhead(): boolean;
+  /** `whileLocked` runs once the database is closed, and learns whether that is free of faults. */
+  close(whileLocked?: (isIntact: boolean) => void): void;
+}
+
+export interface SqliteOptions extends DirectoryOptions {
+  /** The size at which a span of the log is full, for tests. 0 disables the log. */
+  readonly spanBytesMax?: number;
+  /** MAX_MEMORY, which lowers the default of `spanBytesMax`. */
+  readonly maxMemoryBytes?: number;
+  /** Whether the node has no peers, so that a copy of its directory may be all that is left. */
+  readonly isSingle?: boolean;
+  /** Lets tests compact small files. */
+  readonly compactionLimits?: CompactionLimits;
+}
+
+interface Opened {
+  readonly path: string;
+  readonly lock: DirectoryLock;
+  readonly options: Omit<SqliteOptions, "directory" | "nodeId">;
+}
+
+/** The objects that use one database connection. */
+interface NodeTables {
+  readonly transactions: Transactions;
+  readonly sides: Sides;
+  readonly tables: Tables;
+}
+
+export class SqliteStorage implements DiskStorage {
+  readonly durable = true;
+  readonly deferred: DeferredSyncs | undefined;
+  readonly #opened: Opened;
+  readonly #connection: Reconnecting<NodeTables>;
+  readonly #logged: LoggedCommits;
+  readonly #compaction: Compaction;
+  #closed = false;
+  #hasCommitted = false;
+  #damage: unknown;
+  /** The failure of a background sync, until a commit has thrown it. */
+  #unreported: unknown;
+  /** The connection whose failure would lose rows of `writeRows`, which the log does not have. */
+  #unsyncedRowsIn: Transactions | undefined;
+  #wake = () => {};
+  /** By group, an upper bound on the rows that were removed since startup. */
+  readonly #removed = new Map<number, number>();
+
+  constructor(opened: Opened) {
+    const { path: databasePath, options } = opened;
+    const { maxMemoryBytes, isSingle } = options;
+    const { spanBytesMax = FLUSHES_DRIVE ? 0 : spanBytesFor(maxMemoryBytes, isSingle) } = options;
+    this.#opened = opened;
+    removeImage(databasePath);
+    const deferral: Deferral = {
+      isOn: () => this.deferred?.isOn === true,
+      syncEnded: (failure) => this.#syncEnded(failure),
+    };
+    this.#connection = new Reconnecting((before) => connect(opened, deferral, before));
+    const { tables } = this.#connection.get();
+    this.#logged = new LoggedCommits(tables, databasePath, spanBytesMax, deferral);
+    this.deferred = spanBytesMax === 0 ? undefined : deferredSyncsOf(this.#logged);
+    this.#compaction = new Compaction({
+      path: databasePath,
+      logged: this.#logged,
+      deferral,
+      limits: options.compactionLimits,
+      connected: () => this.#connected(),
+      replaceFile: () => this.#replaceFile(),
+    });
+  }
+
+  /** Must run to its end before any other call. */
+  replay(): Generator<undefined> {
+    return this.#logged.replay(this.#opened.options.isSingle === true);
+  }
+
+  *load(): Generator<StoredGroup> {
+    try {
+      const connected = this.#connected();
+      if (!this.#logged.checkpointed) this.#commitToTables(connected, []);
+      const { tables } = connected;
+      for (const { group, text } of tables.records()) {
+        const record = recordFromJson(text);
+        yield { group, record, entries: this.#entriesOf(group) };
+      }
+    } catch (error) {
+      throw toStorageError(error, this.#opened.path);
+    }
+  }
+
+  commit(changes: readonly GroupChange[]): void {
+    try {
+      if (this.#damage) throw this.#damage;
+      const unreported = this.#unreported;
+      this.#unreported = undefined;
+      if (unreported) throw unreported;
+      const connected = this.#connected();
+      const { tables, sides } = connected;
+      for (const { group, adopt, forgotten } of changes) {
+        const removed = adopt ? Number.POSITIVE_INFINITY : forgotten?.length;
+        if (removed) this.#removed.set(group, removed + (this.#removed.get(group) ?? 0));
+        const version = VERSION_FOR.get(group) ?? 0;
+        if (tables.version < version) this.#logged.besideLog(() => tables.raise(version));
+      }
+      const logged = toLogged(changes, sides);
+      const isUrgent = changes.some(({ urgent }) => urgent);
+      if (logged === undefined || !this.#logged.append(logged, isUrgent)) {
+        this.#commitToTables(connected, changes);
+      }
+      if (this.#logged.isCheckpointDue) this.#wake();
+      if (!this.#hasCommitted) removeTornMark(dirname(this.#opened.path));
+      this.#hasCommitted = true;
+    } catch (error) {
+      throw toStorageError(error, this.#opened.path);
+    }
+  }
+
+  onCheckpointDue(wake: () => void): void {
+    this.#wake = wake;
+  }
+
+  awaitsSync(): boolean {
+    return this.#logged.awaitsSync || this.#connection.current?.tables.mirror?.isSyncing === true;
+  }
+
+  sync(): void {
+    try {
+      const connected = this.#recovered();
+      this.#logged.log?.syncNow();
+      this.#checkUnsyncedRows();
+      if (this.#unsyncedRowsIn) connected.tables.transaction(() => {}, { synced: true });
+      this.#unsyncedRowsIn = undefined;
+    } catch (error) {
+      throw toStorageError(error, this.#opened.path);
+    }
+  }
+
+  #syncEnded(failure: unknown): void {
+    if (this.#closed) return;
+    this.#unreported ??= failure;
+    // This precedes the replies that were held back, or the span would grow with each sync.
+    if (this.#connection.current && !this.#damage) this.#quietly(() => this.#logged.afterSync());
+    this.#wake();
+    this.deferred?.onSyncEnded(toStorageError(failure, this.#opened.path) as Error | undefined);
+  }
+
+  checkpointAhead(): boolean {
+    if (this.#damage) return false;
+    try {
+      this.#connected();
+      this.#logged.checkpointAhead();
+      return this.#logged.isCheckpointDue;
+    } catch (error) {
+      throw toStorageError(error, this.#opened.path);
+    }
+  }
+
+  writeRows(group: number, entries: readonly Entry[]): void {
+    const { path } = this.#opened;
+    try {
+      const connected = this.#recovered();
+      if (spareDiskBytes(path) < 0 && connected.tables.freeBytes === 0) throw nearlyFull(path);
+      const side = connected.sides.knownCurrent(group);
+      if (this.deferred?.isOn && side !== undefined) this.#writeUnsynced(connected, side, entries);
+      else
+        this.#logged.besideLog(() => applyToTables({ group, entries }, connected), {
+          writesRows: true,
+        });
+      emptyWalIfShort(connected.tables, path);
+    } catch (error) {
+      throw toStorageError(error, path);
+    }
+  }
+
+  /** Leaves out the keys in the log, because no row may reach the disk before its record. */
+  #writeUnsynced({ tables }: NodeTables, side: number, entries: readonly Entry[]): void {
+    this.#checkUnsyncedRows();
+    this.#unsyncedRowsIn = tables.transactions;
+    const write = () => {
+      for (const entry of entries) {
+        if (!this.#logged.has(side, entry.key)) tables.writer.put(side, entry.key, entry);
+      }
+    };
+    tables.transaction(write, { synced: false, isBackground: true });
+  }
+
+  /** Throws once if a failure may have lost such rows. */
+  #checkUnsyncedRows(): void {
+    const transactions = this.#unsyncedRowsIn;
+    if (!transactions?.failed) return;
+    this.#unsyncedRowsIn = undefined;
+    transactions.settle();
+  }
+
+  *staged(group: number): Generator<Entry> {
+    try {
+      for (let isDone = false; !isDone; ) {
+        const connected = this.#connected();
+        isDone = true;
+        for (const entry of connected.tables.rows.entries(connected.sides.knownIncoming(group))) {
+          yield entry;
+          // A failed commit has closed the connection and its statements, so start again.
+          isDone = this.#connected() === connected;
+          if (!isDone) break;
+        }
+      }
+    } catch (error) {
+      throw toStorageError(error, this.#opened.path);
+    }
+  }
+
+  *verifying(group: number, entries: number): Generator<number> {
+    try {
+      let found = 0;
+      for (let after: string | null | undefined = null; after !== undefined; ) {
+        const { sides, tables } = this.#connected();
+        const side = sides.knownCurrent(group) ?? -1;
+        const page = tables.rows.page(side, after, VERIFIED_BYTES);
+        found += page.length;
+        after = page.at(-1)?.key;
+        yield VERIFIED_BYTES;
+      }
+      if (found + (this.#removed.get(group) ?? 0) < entries) {
+        throw new DamagedRow(`the number of entries of group ${group}`);
+      }
+    } catch (error) {
+      if (isDamage(error)) this.#damage = error;
+      throw toStorageError(error, this.#opened.path);
+    }
+  }
+
+  *compacting(liveBytes: number | undefined): Compacting {
+    // A rewrite would hide that rows are missing.
+    if (this.#damage) return undefined;
+    try {
+      // On an idle node, no commit would make up for an earlier failure.
+      this.#recovered();
+      return yield* this.#compaction.pass(liveBytes);
+    } catch (error) {
+      throw toStorageError(error, this.#opened.path);
+    }
+  }
+
+  /** If this fails, the next call reconnects to whichever file has the database's name. */
+  #replaceFile(): void {
+    this.#connection.get().transactions.emptyWal();
+    this.#connection.close();
+    replaceDatabase(this.#opened.path);
+    this.#logged.continueWith(this.#connection.get().tables);
+  }
+
+  close(whileLocked?: (isIntact: boolean) => void): void {
+    if (this.#closed) return;
+    this.#closed = true;
+    try {
+      const succeeded = [
+        this.#quietly(() => this.#connection.get().tables.mirror?.cancel()),
+        this.#quietly(() => this.#connected()),
+        this.#quietly(() => this.#logged.close()),
+        this.#quietly(() => this.#connection.current?.transactions.endRun()),
+        this.#quietly(() => this.#connection.close()),
+      ];
+      whileLocked?.(!this.#damage && !succeeded.includes(false));
+    } finally {
+      this.#opened.lock.release();
+    }
+  }
+
+  /** Ignores disk errors, because the next commit or start repeats the work from the log. */
+  #quietly(end: () => void): boolean {
+    try {
+      end();
+      return true;
+    } catch (error) {
+      if (!(toStorageError(error, this.#opened.path) instanceof StorageError)) throw error;
+      return false;
+    }
+  }
+
+  /**
+   * Returns the connection, reopened if the disk failed. Whatever the old one had not synced is
+   * still in the log, and goes into the tables with the next commit.
+   */
+  #connected(): NodeTables {
+    const connected = this.#connection.get();
+    this.#logged.switchTables(connected.tables);
+    return connected;
+  }
+
+  /** Like `#connected`, but makes up for a failure at once. */
+  #recovered(): NodeTables {
+    const connected = this.#connected();
+    if (this.#logged.failed) this.#commitToTables(connected, []);
+    return connected;
+  }
+
+  #commitToTables(connected: NodeTables, changes: readonly GroupChange[]): void {
+    try {
+      this.#logged.transaction(() => {
+        for (const change of changes) applyToTables(change, connected);
+      });
+    } catch (error) {
+      connected.sides.forget();
+      throw error;
+    }
+  }
+
+  *#entriesOf(group: number): Generator<Entry> {
+    try {
+      // A worker may open a stored group later, after the connection has been replaced.
+      const { sides, tables } = this.#connected();
+      const side = sides.knownCurrent(group);
+      if (side !== undefined) yield* tables.rows.entries(side);
+    } catch (error) {
+      throw toStorageError(error, this.#opened.path);
+    }
+  }
+}
+
+function deferredSyncsOf(logged: LoggedCommits): DeferredSyncs {
+  return {
+    isOn: false,
+    onSyncEnded() {},
+    written: () => logged.log?.end.number ?? 0,
+    synced: () => logged.log?.synced ?? 0,
+    request: () => logged.log?.requestSync(),
+    isBehind: () => logged.isBehind,
+  };
+}
+
+/** `before` holds the objects of the failed connection, if this is a reconnect. */
+function connect({ path, options }: Opened, deferral: Deferral, before?: NodeTables): NodeTables {
+  // A background sync fails outside any transaction, so nothing has canceled a rewrite yet.
+  before?.tables.mirror?.cancel();
+  const checked = options.checked === true || before !== undefined;
+  const database = openDatabase(path, { ...options, checked });
+  try {
+    const tables = new Tables(database, options.checkpointPages, deferral);
+    const sides = new Sides(database, tables, before?.sides);
+    if (before) tables.transactions.takeOverFrom(before.transactions);
+    return { sides, tables, transactions: tables.transactions };
+  } catch (error) {
+    database.close(true);
+    throw error;
+  }
+}
