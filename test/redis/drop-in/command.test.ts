@@ -1,21 +1,17 @@
 /** `kvnode redis-server` as services start it, on real processes. */
-import { afterEach, expect, test } from "bun:test";
+import { expect, test } from "bun:test";
 import * as fs from "node:fs";
 import { connect } from "node:net";
 import { networkInterfaces } from "node:os";
 import { dirname, join } from "node:path";
 import { text } from "node:stream/consumers";
-import type { ConnectionOptions, TLSSocket } from "node:tls";
 import { attempt, succeeds as returns } from "#base/attempt.ts";
 import { ALIASES, HARMLESS, HONORED, UNSAFE } from "#server/redis-server/config/directives.ts";
 import { checkIgnored, WARNED } from "#server/redis-server/config/ignored.ts";
-import { Credentials } from "../../support/processes/credentials.ts";
 import { freePort } from "../../support/processes/free-port.ts";
 import {
   isGone,
   KVNODE_COMMAND,
-  type KvnodeProcess,
-  type Launch,
   runKvnode,
   startKvnode,
 } from "../../support/processes/kvnode-process.ts";
@@ -25,43 +21,10 @@ import { has, hasLinux, succeeds } from "../../support/runner/needs.ts";
 import { waitUntil } from "../../support/runner/wait-until.ts";
 import { redisNodes } from "../nodes.ts";
 import { bulk, OK, Wire } from "../wire.ts";
+import { ask, commandLineOf, PASSWORD, PONG, useServers } from "./servers.ts";
 
 const { nodes, directory } = redisNodes();
-const PASSWORD = "plum";
-const PONG = "+PONG\r\n";
-const started: KvnodeProcess[] = [];
-
-afterEach(async () => {
-  for (const node of started.splice(0)) {
-    const { stdout, stderr } = await node.stop("SIGKILL");
-    expect(stdout + stderr).not.toContain(PASSWORD);
-  }
-});
-
-/** `line` is what follows the command in a shell. `$PORT` is the default of `port`. */
-async function start(
-  line: string,
-  launch: Launch = {},
-  program = `${KVNODE_IN_SHELL} redis-server`,
-) {
-  const [port, cwd] = [freePort(), launch.cwd ?? directory()];
-  const own = { KVNODE_HOST: "127.0.0.1", KVNODE_REDIS_PORT: `${port}`, PORT: `${port}` };
-  const env = { ...own, ...launch.env };
-  const node = startKvnode([`exec ${program} ${line}`], {
-    ...launch,
-    command: ["sh", "-c"],
-    cwd,
-    env,
-  });
-  started.push(node);
-  await node.until(() => node.stdout().includes("Ready to accept connections"));
-  return { ...node, port, cwd };
-}
-
-async function ask(to: number | string, ...lines: string[]): Promise<string[]> {
-  using wire = new Wire(to);
-  return await wire.oneByOne(lines);
-}
+const { start } = useServers(directory);
 
 const codesOf = (replies: string[]) => replies.map((reply) => /^\S+/.exec(reply)?.[0]).join(" ");
 
@@ -186,44 +149,6 @@ test.if(KVNODE_COMMAND.length === 1)("it runs under the names of Redis and Valke
   expect(await ask(node.port, "PING")).toEqual([PONG]);
 });
 
-const commandLineOf = (pid: number) =>
-  fs.readFileSync(`/proc/${pid}/cmdline`, "utf8").replaceAll("\0", " ");
-
-test.if(hasProc)("passwords leave the command line, and are in no crash report", async () => {
-  const line =
-    `--REQUIREPASS é${PASSWORD} --save '' '--masterauth ${PASSWORD}' --hz 10 ` +
-    `--user app on '>${PASSWORD}' '~*' +@all --tls-client-key-file-pass --${PASSWORD}`;
-  const program = `sh -c 'ulimit -c 0; exec "$@"' sh ${KVNODE_IN_SHELL} redis-server`;
-  const node = await start(line, { env: { BUN_ENABLE_CRASH_REPORTING: "0" } }, program);
-  expect(commandLineOf(node.pid)).not.toContain(PASSWORD);
-  expect(commandLineOf(node.pid)).toContain("* --hz 10 --user *");
-  const logins = [`AUTH \xc3\xa9${PASSWORD}`, `AUTH app ${PASSWORD}`];
-  expect(await ask(node.port, ...logins)).toEqual([OK, OK]);
-  const { stderr } = await node.stop("SIGILL");
-  expect(stderr).toContain("--hz");
-  expect(stderr).not.toContain(PASSWORD);
-});
-
-test.if(hasProc && has("node"))(
-  "passwords leave the command line of the npm launcher",
-  async () => {
-    const program = `node ${join(import.meta.dir, "../../../scripts/launch.mjs")} redis-server`;
-    const launcher = await start(`--requirepass ${PASSWORD} --save ''`, {}, program);
-    const [, info = ""] = await ask(launcher.port, `AUTH ${PASSWORD}`, "INFO server");
-    expect(commandLineOf(launcher.pid)).not.toContain(PASSWORD);
-    expect(commandLineOf(Number(/process_id:(\d+)/.exec(info)?.[1]))).not.toContain(PASSWORD);
-  },
-);
-
-test.if(hasProc)("a password in a URL leaves the command line of kvnode serve", async () => {
-  const flags = `--role controller --host 127.0.0.1 --port ${freePort()} --controller-store`;
-  const url = `http://root:${PASSWORD}@127.0.0.1:${freePort()}`;
-  const node = startKvnode(["serve", ...flags.split(" "), url], { cwd: directory() });
-  started.push(node);
-  await node.until(() => node.stdout() !== "");
-  expect(commandLineOf(node.pid)).toEndWith(`${flags} ${"*".repeat(url.length)} `);
-});
-
 test("a wrong configuration exits with 2 and one sentence in Redis's terms", async () => {
   const { port } = await start("--save ''");
   const cases = [
@@ -252,76 +177,6 @@ test("a socket alone, with users beside an open default one", async () => {
   if (hasProc) expect(listeningPorts(node.pid)).toEqual([]);
   const lines = ["SET a:1 1", `AUTH app ${PASSWORD}`, "SET a:1 1", "GET b", "RESET", "GET b"];
   expect(codesOf(await ask(path, ...lines))).toBe("-NOPERM +OK +OK -NOPERM +RESET $-1");
-});
-
-test("tls-port asks for a certificate beside a plain port, and renews its own", async () => {
-  const { credentials } = nodes;
-  const { TLS_CERT, TLS_KEY, TLS_CA } = credentials.tls;
-  const tlsPort = freePort();
-  const files =
-    `--tls-cert-file ${TLS_CERT} --tls-key-file ${TLS_KEY} ` + `--tls-ca-cert-file ${TLS_CA}`;
-  const hosts = hasLinux("127.0.0.2") ? ["127.0.0.2", "127.0.0.1"] : ["127.0.0.1"];
-  const bind = `--bind ${hosts.join(" ")} -::1`;
-  const node = await start(`--tls-port ${tlsPort} ${files} ${bind} --tls-protocols TLSv1.3`);
-  const ping = async (options: object) => {
-    using wire = new Wire(tlsPort, { ca: credentials.authority.cert, ...options });
-    return await wire.ask("PING");
-  };
-  const own = credentials.issue();
-  expect(await ask(node.port, "PING")).toEqual([PONG]);
-  const replies = [await ping(own), await ping({}), await ping({ ...own, maxVersion: "TLSv1.2" })];
-  expect(replies).toEqual([PONG, "", ""]);
-  expect(
-    node
-      .stdout()
-      .match(/(?<=Ready to accept connections )\w+/g)
-      ?.join(),
-  ).toBe("tcp,tls");
-  credentials.renew({ hosts: ["renewed.test"] });
-  await node.untilPrinted("certificate.renewed");
-  for (const host of hosts) {
-    expect(await ping({ ...own, host, servername: "renewed.test" })).toBe(PONG);
-  }
-});
-
-/** Returns a function that pings over TLS, and returns the cipher, or false if it is refused. */
-async function startWithTls({ tls, authority }: Credentials, line: string) {
-  const files = `--tls-cert-file ${tls.TLS_CERT} --tls-key-file ${tls.TLS_KEY}`;
-  const { port } = await start(`--save '' --port 0 --tls-port $PORT ${files} ${line}`);
-  return async (options: ConnectionOptions) => {
-    using wire = new Wire(port, { ca: authority.cert, ...options });
-    return (await wire.ask("PING")) === PONG && (wire.socket as TLSSocket).getCipher().name;
-  };
-}
-
-test("an optional certificate must be from the CA file or the CA directory", async () => {
-  const create = () => new Credentials(directory());
-  const [own, listed, foreign, hashed] = [create(), create(), create(), directory()];
-  fs.writeFileSync(join(hashed, "0123abcd.0"), listed.authority.cert);
-  fs.writeFileSync(join(hashed, "unhashed.pem"), foreign.authority.cert);
-  const authorities = `--tls-ca-cert-file ${own.tls.TLS_CA} --tls-ca-cert-dir ${hashed}`;
-  const ping = await startWithTls(own, `--tls-auth-clients optional ${authorities}`);
-  for (const maxVersion of ["TLSv1.2", "TLSv1.3"] as const) {
-    const admits = async (pair: object) => Boolean(await ping({ ...pair, maxVersion }));
-    expect({
-      none: await admits({}),
-      own: await admits(own.issue()),
-      listed: await admits(listed.issue()),
-      foreign: await admits(foreign.issue()),
-      expired: await admits(own.issue({ notAfter: new Date(Date.now() - 60_000) })),
-    }).toEqual({ none: true, own: true, listed: true, foreign: false, expired: false });
-  }
-});
-
-test("clients get only the allowed protocols and ciphers, in the server's order", async () => {
-  const ping = await startWithTls(
-    new Credentials(directory()),
-    "--tls-auth-clients no --tls-protocols TLSv1.2 --tls-ciphers 'CHACHA20:AES256:!CBC' " +
-      "--tls-prefer-server-ciphers yes",
-  );
-  expect(await ping({ ciphers: "AES256:CHACHA20" })).toBe("ECDHE-ECDSA-CHACHA20-POLY1305");
-  expect(await ping({ ciphers: "AES128:ECDHE-ECDSA-AES256-SHA" })).toBe(false);
-  expect(await ping({ minVersion: "TLSv1.3" })).toBe(false);
 });
 
 test("timeout closes idle clients, but none that waits, listens or is still sending", async () => {
