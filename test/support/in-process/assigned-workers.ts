@@ -111,10 +111,18 @@ export class AppointedWorkers extends VirtualWorld {
     }
   }
 
+  node(worker: string): Node {
+    const node = this.#running.get(worker)?.node;
+    if (node === undefined) {
+      throw new Error(`${worker} is not running`);
+    }
+    return node;
+  }
+
   group(worker: string): Group {
-    const group = this.#running.get(worker)?.node.groups.get(PARTITION);
+    const group = this.node(worker).groups.get(PARTITION);
     if (group === undefined) {
-      throw new Error(`${worker} is not running or has no replica`);
+      throw new Error(`${worker} has no replica`);
     }
     return group;
   }

@@ -186,8 +186,8 @@ describe("a planned handover", () => {
     }
   });
 
-  test("fails no write if the new primary is slow to connect to the old one", async () => {
-    const workers = await withKey();
+  /** Makes b the primary over a slow line, and writes at a until a learns of that. */
+  async function writeDuringSlowHandover(workers: AppointedWorkers): Promise<void> {
     workers.moveAway("http://a");
     workers.assign({ generation: 2, primary: "b", members: ABC, earlier: earlier(1) });
     const old = workers.leader("a");
@@ -197,6 +197,24 @@ describe("a planned handover", () => {
     }
     expect(old.handsOver).toBe(true);
     await workers.untilOpen("b", 1_000);
+  }
+
+  test("fails no write if the new primary is slow to connect to the old one", async () => {
+    await writeDuringSlowHandover(await withKey());
+  });
+
+  test("fails no write if a slow disk also delays the end of that handshake", async () => {
+    const workers = await withKey();
+    const { clock, network } = workers;
+    // A commit takes no virtual time, so the test sets the verdict that a reports to the others.
+    Object.defineProperty(workers.node("a").disk, "status", {
+      value: { commitMs: 500, slow: true },
+    });
+    await clock.advance(2_000);
+    // The handshake takes six round trips. The request after it then waits for four commits.
+    clock.after(3_700, () => network.stall("http://a"));
+    clock.after(5_700, () => network.resume("http://a"));
+    await writeDuringSlowHandover(workers);
   });
 
   test.each([
