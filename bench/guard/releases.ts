@@ -8,6 +8,7 @@ export const RELEASES = {
   "0.6": "e07af5e2",
   "0.7": "4a6292cc",
   "0.8": "bcdcccc8",
+  "0.9": "49a14e18",
 } as const;
 
 export type Version = keyof typeof RELEASES;

@@ -79,8 +79,8 @@ describe("the commands with a partitioned cluster of four", () => {
       const { code, stdout } = await runKvnode(["status", "--node", url]);
       expect(code).toBe(0);
       expect(stdout).toContain("16 partitions with 3 replicas each, writes need 2");
-      expect(stdout).toMatch(/^controller runs release \d+\.\d+\.\d+\.$/m);
-      expect(stdout).toMatch(/^worker1 +\d+% .* \d+\.\d+\.\d+$/m);
+      expect(stdout).toMatch(/^controller runs release \d+\.\d+\.\d+(-rc\.\d+)?\.$/m);
+      expect(stdout).toMatch(/^worker1 +\d+% .* \d+\.\d+\.\d+(-rc\.\d+)?$/m);
       expect(stdout).toContain("16 partitions: 16 ok");
       expect(stdout.match(/^worker\d .* up$/gm)).toHaveLength(4);
     }

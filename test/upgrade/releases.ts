@@ -27,6 +27,7 @@ export const LEVELS: Readonly<Record<Version, number>> = {
   "0.6": 4,
   "0.7": 5,
   "0.8": 6,
+  "0.9": 7,
 };
 
 const BUILD_MS = 300_000;

@@ -353,4 +353,5 @@ export const SAMPLES: Readonly<Record<Version, Sample>> = {
   "0.6": FIELD_TTLS,
   "0.7": FUNCTIONS,
   "0.8": UNIX_TIMES,
+  "0.9": UNIX_TIMES,
 };
