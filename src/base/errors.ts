@@ -9,7 +9,10 @@
 /** What a failed write means for the data. */
 export type Outcome = "refused" | "indeterminate";
 
-/** Every stable error code with its HTTP status. */
+/**
+ * Every stable error code with its HTTP status. The first release that adds a code must make
+ * `errorToJson` send the status too, because the nodes of earlier releases can't look it up.
+ */
 export const ERROR_STATUS = {
   invalid_request: 400,
   many_partitions: 400,
@@ -55,7 +58,11 @@ export type ErrorCode = keyof typeof ERROR_STATUS;
 /** These codes have the status 504 instead of 503 if the outcome is indeterminate. */
 const MAY_BE_INDETERMINATE: readonly ErrorCode[] = ["storage_failed", "controller_unavailable"];
 
+/** What the code of any release looks like, unlike the `error` in other servers' responses. */
+const CODE_FORM = /^[a-z][a-z\d_]{0,63}$/;
+
 export interface KvErrorOptions {
+  /** In an error from another node, it may be a code that only a later release knows. */
   readonly code: ErrorCode;
   /** One clear sentence that says what to do. */
   readonly message: string;
@@ -63,6 +70,8 @@ export interface KvErrorOptions {
   readonly outcome?: Outcome | undefined;
   /** Extra fields for the JSON response, next to the code and the message. */
   readonly details?: Readonly<Record<string, unknown>> | undefined;
+  /** The HTTP status of a later release's code. It is ignored if this release knows the code. */
+  readonly status?: number | undefined;
 }
 
 /** An error with a stable code and a one-sentence message for the user. */
@@ -70,6 +79,7 @@ export class KvError extends Error {
   readonly code: ErrorCode;
   readonly outcome: Outcome | undefined;
   readonly details: Readonly<Record<string, unknown>>;
+  readonly #laterStatus: number | undefined;
 
   constructor(options: KvErrorOptions) {
     super(options.message);
@@ -77,14 +87,33 @@ export class KvError extends Error {
     this.code = options.code;
     this.outcome = options.outcome;
     this.details = options.details ?? {};
+    this.#laterStatus = options.status;
+  }
+
+  /** Whether the code comes from a node of a later release, and this release does not know it. */
+  get isFromLaterRelease(): boolean {
+    return !Object.hasOwn(ERROR_STATUS, this.code);
   }
 
   get status(): number {
+    if (this.isFromLaterRelease) return this.#laterStatus ?? defaultStatusOf(this.outcome);
     if (MAY_BE_INDETERMINATE.includes(this.code) && this.outcome === "indeterminate") {
       return 504;
     }
     return ERROR_STATUS[this.code];
   }
+
+  /** Returns a copy with these changes. Unlike a new error, it keeps a later release's status. */
+  with(changes: Pick<Partial<KvErrorOptions>, "message" | "outcome" | "details">): KvError {
+    const { code, message, outcome, details, status } = this;
+    return new KvError({ code, message, outcome, details, status, ...changes });
+  }
+}
+
+/** The status of a later release's error that came without one. None of them invites a retry. */
+function defaultStatusOf(outcome: Outcome | undefined): number {
+  if (outcome === undefined) return 500;
+  return outcome === "refused" ? 409 : 504;
 }
 
 /** Creates an error for a request that definitely changed nothing and is safe to retry. */
@@ -92,13 +121,37 @@ export function refusal(code: ErrorCode, message: string, details?: KvError["det
   return new KvError({ code, message, outcome: "refused", details });
 }
 
-/** Decodes the error in another node's JSON response. Undefined if it is not a kvnode error. */
-export function errorIn(answer: unknown): KvError | undefined {
-  const { error, message, outcome, ...details } = (answer ?? {}) as Record<string, unknown>;
-  if (typeof error !== "string" || typeof message !== "string" || !(error in ERROR_STATUS)) {
+/**
+ * Encodes an error for another node, where no HTTP response carries its status. A known code needs
+ * no status, and release 0.9 would show that field to its clients.
+ */
+export function errorToJson(error: KvError): Record<string, unknown> {
+  const { code, message, outcome, details } = error;
+  const status = error.isFromLaterRelease ? error.status : undefined;
+  return { error: code, message, outcome, ...details, status };
+}
+
+/**
+ * Decodes the error in another node's JSON message. Undefined if it is not a kvnode error. A later
+ * release's code keeps its status, which is that of the HTTP response or the field `status`.
+ */
+export function errorIn(answer: unknown, httpStatus?: number): KvError | undefined {
+  const { error, message, outcome, status, ...details } = (answer ?? {}) as Record<string, unknown>;
+  if (typeof error !== "string" || typeof message !== "string" || !CODE_FORM.test(error)) {
     return undefined;
   }
-  return new KvError({ code: error, message, outcome, details } as KvErrorOptions);
+  return new KvError({
+    code: error as ErrorCode,
+    message,
+    // An outcome that this release does not know is no proof that nothing was applied.
+    outcome: outcome === undefined || outcome === "refused" ? outcome : "indeterminate",
+    details,
+    status: [httpStatus, status].find(isErrorStatus),
+  });
+}
+
+function isErrorStatus(value: unknown): value is number {
+  return typeof value === "number" && Number.isInteger(value) && value >= 400 && value <= 599;
 }
 
 /**
@@ -107,8 +160,7 @@ export function errorIn(answer: unknown): KvError | undefined {
  * can't be confirmed (504), a newer leader may have the key, so the outcome is indeterminate.
  */
 export function withOutcome(error: KvError): KvError {
-  const { code, message, details, status, outcome } = error;
+  const { status, outcome } = error;
   if (outcome !== undefined || status < 500) return error;
-  const becomes = status === 503 ? "refused" : "indeterminate";
-  return new KvError({ code, message, details, outcome: becomes });
+  return error.with({ outcome: status === 503 ? "refused" : "indeterminate" });
 }

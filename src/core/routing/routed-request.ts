@@ -355,6 +355,7 @@ export class RoutedRequest<Request, Answer> implements Recovery<Answer>, CallSen
 }
 
 /** If several attempts may have been applied, the version of one does not identify the write. */
-function withoutVersion({ code, message, details: { version: _, ...details } }: KvError): KvError {
-  return new KvError({ code, message, outcome: "indeterminate", details });
+function withoutVersion(error: KvError): KvError {
+  const { version: _, ...details } = error.details;
+  return error.with({ outcome: "indeterminate", details });
 }

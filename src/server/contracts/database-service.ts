@@ -91,10 +91,9 @@ function withClientKey<T extends Keyed>(one: T): T {
 }
 
 function errorWithClientKey(error: KvError): KvError {
-  const { code, message, outcome, details } = error;
+  const { details } = error;
   if (typeof details.key !== "string") return error;
-  const renamed = { ...details, key: clientKey(details.key) };
-  return new KvError({ code, message, details: renamed, ...(outcome && { outcome }) });
+  return error.with({ details: { ...details, key: clientKey(details.key) } });
 }
 
 /** Watchers of the same keys share their events, so that each is encoded only once. */

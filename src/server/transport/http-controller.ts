@@ -1,6 +1,6 @@
 /** A worker's client for the controller, with one HTTP request per heartbeat. */
 
-import { errorIn } from "#base/errors.ts";
+import { errorIn, type KvError } from "#base/errors.ts";
 import { tryParse } from "#base/json-text.ts";
 import { withoutHttps } from "#base/loopback.ts";
 import { DialError, whyClosed } from "#base/net/dial.ts";
@@ -35,8 +35,8 @@ export function createHttpController(address: string, timeoutMs: number): Listed
       const response = await post("/heartbeat", JSON.stringify(heartbeat));
       const answer = tryParse(response.body);
       if (response.status !== 200) {
-        const error = errorIn(answer);
-        if (error?.code === "controller_unavailable") throw new Error(error.message);
+        const error = errorIn(answer, response.status);
+        if (error !== undefined && isUnavailable(error)) throw new Error(error.message);
         throw error ?? strangeAnswer(address, `HTTP ${response.status}`);
       }
       if (!isHeartbeatAnswer(answer)) {
@@ -77,6 +77,11 @@ export async function askRelease(address: string): Promise<ReleaseReport | undef
   // Among themselves, nodes write addresses with http:// even if they use TLS.
   const members = workers.map((worker) => withoutHttps(worker.address));
   return { name: node, featureLevel, featureLevelMax, members };
+}
+
+/** Whether the error is a fault of the controller, which must not make all workers unready. */
+function isUnavailable(error: KvError): boolean {
+  return error.isFromLaterRelease ? error.status >= 500 : error.code === "controller_unavailable";
 }
 
 function strangeAnswer(address: string, what: string): Error {

@@ -37,7 +37,7 @@ export class HttpSender {
     }
     try {
       if (exchange.status === 200) return { kind: "answer", answer: read(exchange.body) };
-      const error = errorIn(JSON.parse(exchange.body));
+      const error = errorIn(JSON.parse(exchange.body), exchange.status);
       return error === undefined ? { kind: "lost" } : { kind: "error", error };
     } catch {
       // No kvnode node responds like this, so the request's outcome is unknown.

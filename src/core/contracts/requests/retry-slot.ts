@@ -21,8 +21,8 @@ export interface SlotAttempt extends SlotUse {
 
 /** A refusal that is in the slot's record: no attempt was applied, and none will be. */
 export class RecordedRefusal extends KvError {
-  constructor({ code, message, details }: Pick<KvError, "code" | "message" | "details">) {
-    super({ code, message, details, outcome: "refused" });
+  constructor({ code, message, details, status }: KvError) {
+    super({ code, message, details, status, outcome: "refused" });
   }
 }
 

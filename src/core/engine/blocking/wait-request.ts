@@ -143,10 +143,10 @@ export class WaitRequest implements Request, Waiting {
       return;
     }
     // The router needs these for the next attempt.
-    const { code, message, outcome } = error;
+    const { outcome } = error;
     const ageMs = outcome === "indeterminate" ? this.#leader.monotonicMs() - this.#decidedAtMs : 0;
     const details = { ...error.details, wasBlocked: this.#wasParked, ageMs };
-    this.#answer.reject(new KvError({ code, message, details, ...(outcome && { outcome }) }));
+    this.#answer.reject(error.with({ details }));
   }
 
   cancel(): void {

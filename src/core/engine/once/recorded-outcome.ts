@@ -1,7 +1,7 @@
 /** Encodes the results or the error of a forwarded transaction, as the reply in a slot's record. */
 
 import { ByteReader, ByteWriter } from "#base/codec.ts";
-import { errorIn, KvError, refusal } from "#base/errors.ts";
+import { errorIn, errorToJson, KvError, refusal } from "#base/errors.ts";
 import type { Operation } from "../../contracts/requests/operations.ts";
 import {
   RECORDED_BYTES_MAX,
@@ -44,8 +44,8 @@ export function encodeResults(
   return writer.takeByteString();
 }
 
-export function encodeError({ code, message, details }: KvError): string {
-  const text = JSON.stringify({ ...details, error: code, message });
+export function encodeError(error: KvError): string {
+  const text = JSON.stringify({ ...errorToJson(error), outcome: undefined });
   if (text.length > RECORDED_BYTES_MAX) return "";
   writer.flag(false);
   writer.text(text);
@@ -56,7 +56,10 @@ export function encodeError({ code, message, details }: KvError): string {
 export function decodeOutcome(reply: string, operations: readonly Operation[]): Evaluated {
   if (reply === "") throw notKept();
   const from = new ByteReader(Uint8Array.from(reply, (byte) => byte.charCodeAt(0)));
-  if (!from.flag()) throw new RecordedRefusal(errorIn(JSON.parse(from.text())) as KvError);
+  if (!from.flag()) {
+    const fields = { ...JSON.parse(from.text()), outcome: "refused" };
+    throw new RecordedRefusal(errorIn(fields) as KvError);
+  }
   const wrote = from.flag();
   const results = operations.map(({ key }) => {
     const has = from.byte();

@@ -1,6 +1,6 @@
 /** Deletes all keys with a prefix, by asking each partition's leader for a batch at a time. */
 
-import { KvError, refusal } from "#base/errors.ts";
+import { KvError } from "#base/errors.ts";
 import type { ProcessClock } from "#base/scheduling/process-clock.ts";
 import { count } from "#base/words.ts";
 import type {
@@ -63,13 +63,12 @@ function failureOf(errors: readonly unknown[], deleted: number | undefined): unk
     return errors.find((error) => !(error instanceof KvError));
   }
   const unconfirmed = errors.find(({ outcome }) => outcome === "indeterminate");
-  const { code, message, details, status } = unconfirmed ?? (errors[0] as KvError);
+  const cause = unconfirmed ?? (errors[0] as KvError);
+  const { code, status } = cause;
   if (deleted === undefined || (deleted === 0 && unconfirmed === undefined)) {
-    if (status !== 504) return refusal(code, message, details);
-    return refusal(
-      code,
-      "The leader was not confirmed in time, so nothing was deleted; try again.",
-    );
+    if (status !== 504) return cause.with({ outcome: "refused" });
+    const message = "The leader was not confirmed in time, so nothing was deleted; try again.";
+    return cause.with({ message, outcome: "refused", details: {} });
   }
   // The cause's own code and status might tell the client that nothing was applied.
   const gone = count(deleted, "key");

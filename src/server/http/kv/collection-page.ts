@@ -104,5 +104,6 @@ async function readAtLeader(service: KeyService, asked: PageRead, timing: Timing
 /** A transaction's errors are worded for writes. */
 export function failAsRead(error: unknown): never {
   if (!(error instanceof KvError) || error.outcome !== "indeterminate") throw error;
-  throw new KvError({ code: error.code, message: "The leader did not respond; retry the read." });
+  const message = "The leader did not respond; retry the read.";
+  throw error.with({ message, outcome: undefined, details: {} });
 }

@@ -52,6 +52,15 @@ describe("a heartbeat", () => {
     expect(error).toMatchObject({ code: "id_taken", message: "The id w1 is taken." });
   });
 
+  test("that gets an unknown code is refused only if the status blames the worker", async () => {
+    const body = { error: "of_tomorrow", message: "Do this." };
+    const refused = await failureOf(controller(() => Response.json(body, { status: 409 })));
+    expect(refused).toMatchObject({ name: "KvError", code: "of_tomorrow", status: 409 });
+    stop();
+    const unavailable = await failureOf(controller(() => Response.json(body, { status: 503 })));
+    expect(unavailable).toMatchObject({ name: "Error", message: "Do this." });
+  });
+
   test.each([
     ["a page", () => new Response("<html>")],
     ["another program's error", () => Response.json({ detail: "no" }, { status: 404 })],
