@@ -28,9 +28,11 @@ export function hasLeftOldReleases(state: ClusterState | undefined): boolean {
 export function reachableLevel(state: ClusterState, granted: number, levelMax: number): number {
   if (state.behind !== undefined) return state.featureLevel;
   if (state.unplaced.size > 0) return granted;
-  const isSupported = (level: number) => !state.workers.some((one) => isAwaited(one, level));
-  // Workers of the previous release refuse some requests until they get their level.
-  return [levelMax, FEATURE_LEVEL_MIN].find(isSupported) ?? granted;
+  // Workers of an earlier release refuse some requests until they get their own level.
+  for (let level = levelMax; level >= FEATURE_LEVEL_MIN; level--) {
+    if (!state.workers.some((one) => isAwaited(one, level))) return level;
+  }
+  return granted;
 }
 
 /**

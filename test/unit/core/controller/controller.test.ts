@@ -459,6 +459,12 @@ describe("the feature level", () => {
     expect(versionOf(file)).toBe(9);
   });
 
+  test("is the highest that all workers support, under a later controller too", async () => {
+    const { world } = await oldCluster({ featureLevelMax: FEATURE_LEVEL_MAX + 2 });
+    for (const worker of world.workers) await world.sendHeartbeat(worker, NEW);
+    expect(world.controller.state?.featureLevel).toBe(FEATURE_LEVEL_MAX);
+  });
+
   test("waits for workers that are stopping, or unheard since a restart", async () => {
     const { world, w1, w2, w3, waitsFor } = await oldCluster();
     await world.sendHeartbeat(w3, NEW);
