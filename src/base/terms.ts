@@ -20,13 +20,18 @@ export interface Terms {
   moreMemory(): string;
   /** The same for the whole process, from whose memory the limits of requests follow. */
   moreProcessMemory(): string;
+  /** How to return to this release with data that a newer one has stored, as an imperative. */
+  wayBack(): string;
 }
+
+export const RESTORE_BACKUP = "restore a backup from before the upgrade into empty nodes";
 
 let terms: Terms = {
   nameOf: (setting) => setting,
   countedBytes: (processBytes) => processBytes,
   moreMemory: () => "raise MAX_MEMORY",
   moreProcessMemory: () => "raise MAX_MEMORY",
+  wayBack: () => RESTORE_BACKUP,
 };
 
 /** Applies to all messages of this process, until the result is disposed of. */
@@ -56,6 +61,10 @@ export function moreMemory(): string {
 
 export function moreProcessMemory(): string {
   return terms.moreProcessMemory();
+}
+
+export function wayBack(): string {
+  return terms.wayBack();
 }
 
 let program = "kvnode";

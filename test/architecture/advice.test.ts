@@ -8,7 +8,7 @@ import { filesIn, read, withoutComments } from "./sources.ts";
 const NAMES = settingNames().filter((name) => concerns(name, "leader"));
 /** In braces, a name is a placeholder of `GET /events`. */
 const BARE_NAME = new RegExp(`(?<![\\w{])(${NAMES.join("|")})\\b`);
-const FUNCTIONS = /\b(named|memorySize|moreMemory|moreProcessMemory)\b/;
+const FUNCTIONS = /\b(named|memorySize|moreMemory|moreProcessMemory|wayBack)\b/;
 
 const EXEMPT = [
   // They define the names.

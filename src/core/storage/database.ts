@@ -3,7 +3,7 @@
 import { Database } from "bun:sqlite";
 import { dirname } from "node:path";
 import { FLUSHES_DRIVE, syncDirectory } from "#base/files/drive.ts";
-import { named } from "#base/terms.ts";
+import { named, wayBack } from "#base/terms.ts";
 import { StorageError } from "../contracts/interfaces/storage.ts";
 import { damageError, oneLine, toOpeningError } from "./disk-error.ts";
 import { migrate, NODE_SCHEMA, readPragma, SCHEMAS, type Schema, versionOf } from "./schema.ts";
@@ -88,7 +88,8 @@ function checkOwner(database: Database, path: string, schema: Schema): void {
   if (version > schema.migrations.length) {
     throw new StorageError(
       `${path} was written by a newer kvnode (its format is version ${version}, and this ` +
-        `kvnode supports up to ${schema.migrations.length}); use the newer kvnode.`,
+        `kvnode supports up to ${schema.migrations.length}); use the newer kvnode. ` +
+        `To go back, ${wayBack()}.`,
     );
   }
 }

@@ -8,7 +8,7 @@
  * state that was never adopted is dropped when the storage is opened.
  */
 
-import { named } from "#base/terms.ts";
+import { named, wayBack } from "#base/terms.ts";
 import type { Entry } from "../../entries/formats/entry.ts";
 import { emptyRecord, type GroupRecord, type SnapshotFile } from "../protocol/group-record.ts";
 
@@ -51,7 +51,7 @@ export function storedLevelOf(stored: StoredGroup | undefined, levelMax: number)
   if (level <= levelMax) return level;
   throw new StorageError(
     `The data in ${named("DATA_DIR")} has feature level ${level}, and this kvnode supports only ` +
-      `${levelMax}; start the newer kvnode that wrote it.`,
+      `${levelMax}; start the newer kvnode that wrote it. To go back, ${wayBack()}.`,
   );
 }
 

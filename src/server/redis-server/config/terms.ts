@@ -1,6 +1,7 @@
 /** What a node's messages call each setting under this command. */
 
-import type { Terms } from "#base/terms.ts";
+import { DATA_FOLDER } from "#base/data-names.ts";
+import { RESTORE_BACKUP, type Terms } from "#base/terms.ts";
 import { dataLimitOf } from "#core/replication/resources/memory.ts";
 import { availableMemory, defaultOf } from "../../config/max-memory.ts";
 import type { Environment } from "../../config/setting.ts";
@@ -46,7 +47,12 @@ export function termsOf(values: Values, env: Environment, available = availableM
     countedBytes: (bytes) => (countsData() ? dataLimitOf(bytes) : bytes),
     moreMemory,
     moreProcessMemory: namesGroup(own) ? moreMemory : () => ofProcess,
+    wayBack: () => (namesGroup(own) ? RESTORE_BACKUP : throughRedisFiles(own)),
   };
+}
+
+function throughRedisFiles({ DATA_DIR = DATA_FOLDER }: Variables): string {
+  return `stop the newer kvnode with SHUTDOWN SAVE, and move the folder ${DATA_DIR} away`;
 }
 
 /** Undefined if the setting's variable is in effect, or if no directive would be. */

@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { silentLogger } from "#base/logging/log.ts";
 import { RecentEvents } from "#base/logging/recent-events.ts";
-import { moreProcessMemory, named, useTerms } from "#base/terms.ts";
+import { moreProcessMemory, named, useTerms, wayBack } from "#base/terms.ts";
 import { checkValueBytes } from "#core/contracts/requests/transaction.ts";
 import { limitFor, Memory } from "#core/replication/resources/memory.ts";
 import type { Environment } from "#server/config/setting.ts";
@@ -52,6 +52,15 @@ test.each([
 ])("with maxmemory and %j, the advice for a large request is to %s", (env, advice) => {
   using _terms = configured("--maxmemory 100mb", env);
   expect(moreProcessMemory()).toBe(advice);
+});
+
+test.each([
+  [{}, "SHUTDOWN SAVE, and move the folder kvnode-data away"],
+  [{ KVNODE_DATA_DIR: "/own" }, "SHUTDOWN SAVE, and move the folder /own away"],
+  [{ KVNODE_MEMBERS: "a,b,c" }, "restore a backup"],
+])("with %j, the way back from a newer release is %p", (env, advice) => {
+  using _terms = configured("", env);
+  expect(wayBack()).toContain(advice);
 });
 
 test("the refusal of a value names the directive only if raising it would help", () => {
