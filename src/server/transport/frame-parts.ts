@@ -38,6 +38,7 @@ import type { Entry } from "#core/entries/formats/entry.ts";
 import { bodyLengthMaxOf, PackedEntry, writeBodyOf } from "#core/entries/formats/packed-entry.ts";
 import { isMembership, type Membership } from "#core/entries/group/membership.ts";
 import {
+  isStoredQuorum,
   QUORUM_KEY,
   type QuorumState,
   type QuorumTerms,
@@ -78,32 +79,13 @@ const ENTRY: Codec<Entry> = {
     if (keyLength > STORED_KEY_UNITS_MAX && entry.key.length > STORED_KEY_UNITS_MAX) {
       throw new FrameError(KEY_TOO_LONG);
     }
-    if (keyLength === QUORUM_KEY.length && !isQuorum(entry.value)) {
+    // Every node parses the quorum entry whenever it reports its state.
+    if (keyLength === QUORUM_KEY.length && !isStoredQuorum(tryParse(entry.value ?? ""))) {
       throw new FrameError("the quorum entry is invalid");
     }
     return entry;
   },
 };
-
-/**
- * The quorum entry is validated here, because every node parses it whenever it reports its state.
- */
-function isQuorum(value: string | undefined): boolean {
-  const match = QUORUM_VALUE.exec(value ?? "");
-  const hasValidMembers = match?.[4] === undefined || isMembership(tryParse(match[4]));
-  return match !== null && Number(match[2]) <= Number(match[1]) && hasValidMembers;
-}
-
-const QUORUM_VALUE = new RegExp(
-  [
-    /^\{"writes":(\d{1,2}),"takeovers":(\d{1,2}),"target":(\d{1,2})/,
-    /(?:,"revert":\{"target":[1-9]?\d,"defaultQuorum":(?:true|false)\})?/,
-    /(?:,"defaultQuorum":true|,"membership":(.+))?\}$/,
-  ]
-    .map(({ source }) => source)
-    .join(""),
-  "s",
-);
 
 /** The same JSON as in the quorum entry. */
 export const MEMBERSHIP = optional<Membership>({

@@ -3,13 +3,13 @@
  * The requester holds every primary, reads, and then releases them. If it fails to release them,
  * writes resume after a timeout.
  */
-import { choice, closed, flag, list, object, rare, type TypeOf, text, whole } from "../schema.ts";
+import { choice, flag, list, object, rare, type TypeOf, text, whole } from "../schema.ts";
 import { GENERATION } from "./status.ts";
 
 /** Writes resume automatically after this time. */
 export const HOLD_MS_MAX = 1_000;
 
-export const HOLD_CALL = closed({
+export const HOLD_CALL = object({
   id: text("w1 1", { maxLength: 256, description: "The requester. Several may hold at once." }),
   does: choice(["release", "hold"]),
 });

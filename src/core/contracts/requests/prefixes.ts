@@ -3,18 +3,7 @@
 import type { StopSignal } from "#base/clock.ts";
 import type { ReadEntry } from "../../entries/formats/reading.ts";
 import type { Usage } from "../api/answers.ts";
-import {
-  about,
-  closed,
-  list,
-  object,
-  orNull,
-  rare,
-  real,
-  type TypeOf,
-  text,
-  whole,
-} from "../schema.ts";
+import { about, list, object, orNull, rare, real, type TypeOf, text, whole } from "../schema.ts";
 import type { Origin } from "./origin.ts";
 
 /** Selects the keys with a prefix, and groups them by delimiters, none of which is empty. */
@@ -64,7 +53,7 @@ const AFTER = orNull(KEY_TEXT, { example: null });
 const COUNT = whole(0, { minimum: 0, maximum: Number.MAX_SAFE_INTEGER });
 
 /** Asks for the usage of the next keys in some partitions. */
-export const USAGE_STEP = closed({
+export const USAGE_STEP = object({
   prefix: KEY_TEXT,
   delimiters: rare(
     list(about(KEY_TEXT, { format: "unicode", minLength: 1, example: "/" }), {
@@ -105,7 +94,7 @@ const CURSOR = object({
 export type DeleteCursor = TypeOf<typeof CURSOR>;
 
 /** Asks a partition's leader to delete the next batch of keys. */
-export const DELETE_STEP = closed({
+export const DELETE_STEP = object({
   partition: about(COUNT, "0 in a group."),
   prefix: about(KEY_TEXT, { example: "session:" }),
   cursor: orNull(CURSOR, { example: null, description: "Null only asks for the first cursor." }),

@@ -18,7 +18,7 @@
  * second step. A new leader can't, because it does not know whether that step happened somewhere.
  */
 import type { Entry } from "../formats/entry.ts";
-import type { Membership } from "./membership.ts";
+import { isMembership, type Membership } from "./membership.ts";
 
 /** Clients can't address it, as keys are never empty. Listings, counts and digests exclude it. */
 export const QUORUM_KEY = "";
@@ -81,6 +81,24 @@ export function quorumToValue(quorum: QuorumState): string {
     defaultQuorum: (defaultQuorum && membership === undefined) || undefined,
     membership,
   } satisfies StoredQuorum);
+}
+
+/** Checks the parsed value of a quorum entry from another node. It may have unknown fields. */
+export function isStoredQuorum(value: unknown): boolean {
+  const { writes, takeovers, target, revert, ...rest } = Object(value);
+  return (
+    [writes, takeovers, target].every(isFollowerCount) &&
+    takeovers <= writes &&
+    (revert === undefined ||
+      (isFollowerCount(revert?.target) && typeof revert.defaultQuorum === "boolean")) &&
+    (rest.membership === undefined
+      ? rest.defaultQuorum === undefined || rest.defaultQuorum === true
+      : rest.defaultQuorum === undefined && isMembership(rest.membership))
+  );
+}
+
+function isFollowerCount(value: unknown): boolean {
+  return typeof value === "number" && Number.isInteger(value) && value >= 0 && value < 100;
 }
 
 /** Decodes the quorum entry. Without one, it returns the group's initial quorum. */

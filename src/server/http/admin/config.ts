@@ -2,14 +2,15 @@
 
 import { Type } from "@sinclair/typebox";
 import { formatDuration, readMs } from "#base/duration.ts";
+import { FORWARDED_HEADER } from "#core/contracts/interfaces/forward-port.ts";
 import type { CurrentConfig, LabConfig } from "#core/contracts/interfaces/service.ts";
-import { closed, flag, optional, rare, whole } from "#core/contracts/schema.ts";
+import { closed, flag, optional, rare, type TypeOf, whole } from "#core/contracts/schema.ts";
 import { CONFIG, type ConfigAnswer } from "../../contracts/config.ts";
 import { noteAudited } from "../access/audit.ts";
 import type { RouteDoc } from "../openapi/openapi.ts";
 import { type HttpParts, partsFor } from "../parts.ts";
 import { invalidField, invalidRequest, readBody } from "../request/body.ts";
-import { parseBody, show } from "../request/json-body.ts";
+import { parseBody, parseNodeBody, show } from "../request/json-body.ts";
 import { jsonOf } from "../response/answers.ts";
 import { route } from "../route.ts";
 
@@ -20,7 +21,8 @@ export function config(parts: HttpParts) {
   return [
     route("GET /config", GET_DOC, () => answer(parts.service.config())),
     route("PATCH /config", PATCH_DOC, async (request) => {
-      const { change, options } = readChange(await readBody(request, parts));
+      const parse = request.headers.has(FORWARDED_HEADER) ? parseNodeBody : parseBody;
+      const { change, options } = readChange(parse(await readBody(request, parts), CHANGE));
       noteAudited(request, { ...change, ...options });
       return answer(await partsFor(request, parts).service.configure(change, options));
     }),
@@ -43,9 +45,8 @@ function answer(config: CurrentConfig): Response {
   } satisfies ConfigAnswer);
 }
 
-function readChange(body: string) {
-  const { force = false, revertAfter, ...given } = parseBody(body, CHANGE);
-  const { writeQuorum, minDelay, maxDelay } = given;
+function readChange(body: TypeOf<typeof CHANGE>) {
+  const { writeQuorum, minDelay, maxDelay, force = false, revertAfter } = body;
   const change: Partial<LabConfig> = {
     ...(writeQuorum !== undefined && { writeQuorum }),
     ...(minDelay !== undefined && { minDelayMs: readDelayMs(minDelay, "minDelay") }),

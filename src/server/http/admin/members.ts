@@ -21,10 +21,11 @@ import { parseAddress, parseMember } from "../../config/address.ts";
 import { NotAllowed } from "../../config/setting.ts";
 import { noteAudited } from "../access/audit.ts";
 import { createMemberForwarding } from "../forwarding/member-forwarding.ts";
+import { BODY_OF_NODE, PROXIED_HEADER } from "../forwarding/proxy.ts";
 import { inPath, type RouteDoc } from "../openapi/openapi.ts";
 import type { HttpParts } from "../parts.ts";
 import { invalidField, readBody } from "../request/body.ts";
-import { parseBody } from "../request/json-body.ts";
+import { parseBody, parseNodeBody } from "../request/json-body.ts";
 import { pathOf } from "../request/path.ts";
 import { decodeEscapes } from "../request/query.ts";
 import { jsonOf } from "../response/answers.ts";
@@ -48,7 +49,9 @@ export function members(parts: HttpParts, service: MemberService) {
   return [
     route("GET /members", LIST_DOC, (request) => atLeader.list(request, service.list())),
     route("POST /members", ADD_DOC, async (request) => {
-      const { address, readOnly = false } = parseBody(await readBody(request, parts), ADDITION);
+      const isFromNode = request.headers.get(PROXIED_HEADER) === BODY_OF_NODE;
+      const parse = isFromNode ? parseNodeBody : parseBody;
+      const { address, readOnly = false } = parse(await readBody(request, parts), ADDITION);
       const asked = { address: parsed("address", address, parseAddress), readOnly };
       noteAudited(request, asked);
       return atLeader.change(request, () => service.add(asked.address, asked), asked);

@@ -12,6 +12,7 @@ import {
   type WorkerView,
 } from "#core/contracts/api/status.ts";
 import type { ControllerService } from "#core/contracts/interfaces/controller-service.ts";
+import { FORWARDED_HEADER } from "#core/contracts/interfaces/forward-port.ts";
 import {
   choice,
   closed,
@@ -33,7 +34,7 @@ import { IGNORED_DATA } from "../admin/status.ts";
 import { inQuery, KEY_ENCODING_IN_QUERY, type RouteDoc } from "../openapi/openapi.ts";
 import type { ControllerHttpParts } from "../parts.ts";
 import { readBody } from "../request/body.ts";
-import { parseBody } from "../request/json-body.ts";
+import { parseBody, parseNodeBody } from "../request/json-body.ts";
 import { keyReaderOf } from "../request/key-encoding.ts";
 import { countOf } from "../request/query.ts";
 import { jsonOf } from "../response/answers.ts";
@@ -57,7 +58,8 @@ export function cluster(parts: ControllerHttpParts) {
     }),
     route("POST /admin/drain", DRAIN_DOC, async (request) => {
       const body = await readBody(request, parts);
-      const { worker, undo = false } = parseBody(body, DRAIN);
+      const parse = request.headers.has(FORWARDED_HEADER) ? parseNodeBody : parseBody;
+      const { worker, undo = false } = parse(body, DRAIN);
       noteAudited(request, { worker: worker.slice(0, 64), undo });
       return atLeader(request, async () => jsonOf(await service.drain(worker, !undo)), body);
     }),

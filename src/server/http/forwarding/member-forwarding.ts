@@ -10,7 +10,7 @@ import type { MemberChange, MemberList } from "#core/contracts/api/members.ts";
 import type { HttpParts } from "../parts.ts";
 import { pathOf } from "../request/path.ts";
 import { jsonOf } from "../response/answers.ts";
-import { createProxy, leaderAt, PROXIED_HEADER, type ProxyRequest } from "./proxy.ts";
+import { BODY_OF_NODE, createProxy, leaderAt, PROXIED_HEADER, type ProxyRequest } from "./proxy.ts";
 
 const RETRY_MS = 50;
 /** Beyond its waits for a quorum, a leader may need this long to probe a node or to hand over. */
@@ -74,11 +74,12 @@ async function ask(
     method: client.method === "HEAD" ? "GET" : client.method,
     body: body === undefined ? null : JSON.stringify(body),
   });
+  request.headers.set(PROXIED_HEADER, BODY_OF_NODE);
   const details = { leader };
   const response = await proxy(request, leaderAt(leader), pathOf(client.url).slice(1));
   const answer: unknown = await response.json().catch(() => undefined);
   if (response.ok && answer instanceof Object) return answer;
-  const error = errorIn(answer);
+  const error = errorIn(answer, response.status);
   const message = `The answer of the leader at ${leader} was lost; repeat the request.`;
   throw error ?? new KvError({ code: "forward_lost", message, outcome: "indeterminate", details });
 }

@@ -35,6 +35,8 @@ const BODY_MS_MAX = 120_000;
 
 /** Marks a proxied request so that it is not proxied again. It grants no privileges. */
 export const PROXIED_HEADER = "x-kvnode-passed-on";
+/** The value of that header if a node has written the body, instead of relaying a client's. */
+export const BODY_OF_NODE = "node";
 
 export interface Upstream {
   readonly address: string;
@@ -64,7 +66,7 @@ export function createProxy(forwardTimeoutMs: number, bodyMsMax = BODY_MS_MAX): 
     if (location === undefined) throw notReached(target, method);
     const headers = chosen(request.headers, REQUEST_HEADERS);
     headers.set("host", new URL(target.address).host);
-    headers.set(PROXIED_HEADER, "1");
+    headers.set(PROXIED_HEADER, request.headers.get(PROXIED_HEADER) ?? "1");
     const connection = new AbortController();
     const abort = () => connection.abort();
     const isUnlimited = READS.has(method) || !Number.isFinite(bodyMsMax);

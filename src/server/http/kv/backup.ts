@@ -33,7 +33,7 @@ import { createProxy } from "../forwarding/proxy.ts";
 import { answerLike, inQuery, type RouteDoc } from "../openapi/openapi.ts";
 import type { HttpParts } from "../parts.ts";
 import { invalidField, readBody } from "../request/body.ts";
-import { parseBody } from "../request/json-body.ts";
+import { parseNodeBody } from "../request/json-body.ts";
 import { countOf, type Query } from "../request/query.ts";
 import { jsonOf, LINES_HEADERS, STREAMED } from "../response/answers.ts";
 import { ResponseMemory } from "../response/response-memory.ts";
@@ -311,7 +311,7 @@ const RESTORE_DOC: RouteDoc = {
 /** `POST /hold`: workers pause each other's writes, so that a backup is consistent. */
 export function hold(parts: HttpParts, partitioned: PartitionedService) {
   return route("POST /hold", HOLD_DOC, async (request) => {
-    return jsonOf(await partitioned.hold(parseBody(await readBody(request, parts), HOLD_CALL)));
+    return jsonOf(await partitioned.hold(parseNodeBody(await readBody(request, parts), HOLD_CALL)));
   });
 }
 

@@ -6,7 +6,7 @@ import { noteAudited } from "../access/audit.ts";
 import { clientGone } from "../connections.ts";
 import { type HttpParts, rangesFor } from "../parts.ts";
 import { invalidField, invalidRequest, readBody } from "../request/body.ts";
-import { parseBody } from "../request/json-body.ts";
+import { parseNodeBody } from "../request/json-body.ts";
 import { boundOf } from "../request/key-encoding.ts";
 import { RequestOrigin } from "../request/origin.ts";
 import { failWithoutKey } from "../request/path.ts";
@@ -54,7 +54,10 @@ const BODY_BYTES_MAX = 1024 ** 2;
 export function prefixSteps({ service, forwarded, bodies, scheduler: { pacer } }: HttpParts) {
   async function read<T>(request: Request, schema: Schema<T>): Promise<T> {
     pacer.discountRequest();
-    return parseBody(await readBody(request, { maxValueBytes: BODY_BYTES_MAX, bodies }), schema);
+    return parseNodeBody(
+      await readBody(request, { maxValueBytes: BODY_BYTES_MAX, bodies }),
+      schema,
+    );
   }
   const here = forwarded?.service ?? service;
   const remove = route("POST /steps/delete", DELETE_BATCH_DOC, async (request) =>

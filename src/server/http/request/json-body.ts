@@ -26,6 +26,13 @@ export function parseBody<T>(text: string, schema: Schema<T>): T {
   return checkBody(body, schema);
 }
 
+/** Like `parseBody`, but for a body that a node has sent. A later release may add fields to it. */
+export function parseNodeBody<T>(text: string, schema: Schema<T>): T {
+  const fields = Object.entries(parseObject(text));
+  const known = fields.filter(([name]) => Object.hasOwn(schema.properties, name));
+  return checkBody(Object.fromEntries(known), schema);
+}
+
 export function checkBody<T>(body: object, schema: Schema<T>): T {
   const check = checkOf(schema);
   if (check.Check(body)) return body as T;

@@ -10,13 +10,13 @@ import {
   type ReplicaEvent,
   type ReplicasWatchOptions,
 } from "#core/contracts/requests/watch.ts";
-import { anyObject, closed, flag, optional, rare, text } from "#core/contracts/schema.ts";
+import { anyObject, flag, object, optional, rare, text } from "#core/contracts/schema.ts";
 import { isCollection } from "#core/entries/formats/value.ts";
 import { EVERY_DATABASE } from "#core/entries/keys/internal-keys.ts";
 import { inQuery, type RouteDoc } from "../openapi/openapi.ts";
 import type { HttpParts } from "../parts.ts";
 import { invalidField, readBody } from "../request/body.ts";
-import { parseBody } from "../request/json-body.ts";
+import { parseNodeBody } from "../request/json-body.ts";
 import { LINES_HEADERS } from "../response/answers.ts";
 import { ResponseMemory } from "../response/response-memory.ts";
 import { rawRoute } from "../route.ts";
@@ -51,14 +51,14 @@ export function watchReplicas(parts: HttpParts, { watchReplicas: watch }: Partit
   });
 }
 
-const WATCHED = closed({
+const WATCHED = object({
   prefix: optional(text("user/", "Only keys with this prefix.")),
   exact: rare(flag(true, "Only the key that equals the prefix.")),
   after: anyObject<object>({ example: { 7: 42 }, description: "The position in each partition." }),
 });
 
 function readOptions(body: string): ReplicasWatchOptions {
-  const { prefix = "", exact = false, after } = parseBody(body, WATCHED);
+  const { prefix = "", exact = false, after } = parseNodeBody(body, WATCHED);
   const positions = Object.entries(after).map(([partition, position]) => {
     const isOne =
       position === NOW || position === ALL || (Number.isSafeInteger(position) && position >= 0);

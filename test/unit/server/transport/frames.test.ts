@@ -198,6 +198,8 @@ describe("invalid frames", () => {
     ["null", "null"],
     ["a missing field", '{"writes":1,"takeovers":1}'],
     ["a fractional count", '{"writes":1.5,"takeovers":1,"target":1}'],
+    ["an incomplete revert", '{"writes":1,"takeovers":1,"target":1,"revert":{"target":1}}'],
+    ["an invalid membership", '{"writes":1,"takeovers":1,"target":1,"membership":{}}'],
     ["a higher value for elections than for writes", '{"writes":1,"takeovers":2,"target":1}'],
   ])("such as a quorum with %s are refused", (_, value) => {
     const entries = [{ key: "", value, epoch: 1, sequence: 1 }];
