@@ -123,6 +123,7 @@ export const EXTENDED = [
   "test/grade/bad-replies.test.ts",
   "test/grade/command.test.ts",
   "test/grade/submissions.test.ts",
+  "test/http/rewritten-url.test.ts",
   "test/model/model.test.ts",
   "test/playground/challenges.test.ts",
   "test/playground/lights.test.ts",

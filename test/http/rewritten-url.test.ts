@@ -14,6 +14,7 @@ import { call } from "../support/http/call.ts";
 import { sendRaw, statusOf } from "../support/http/raw-http.ts";
 import { MAX_VALUE_BYTES, startHttpGroup } from "../support/in-process/http-group.ts";
 import { startHttpWorkers } from "../support/in-process/http-workers.ts";
+import { byTier } from "../support/runner/tier.ts";
 
 const group = await startHttpGroup({ followers: 1, writeQuorum: 1 });
 const cluster = await startHttpWorkers({ workers: 2 });
@@ -48,6 +49,29 @@ async function send(base: string, { target, method = "GET", body, agent }: Sent)
   return { status: statusOf(answer), text: Buffer.from(answer, "latin1").toString() };
 }
 
+/** The runtime would change each of these segments. The second column is the advice. */
+const REWRITTEN_SEGMENTS = [
+  ["a\\b", "%5C"],
+  ["\\", "%5C"],
+  ["a\\..\\b", "%5C"],
+  [".", "%2F"],
+  ["..", "%2F"],
+  ["%2e", "%2F"],
+  ["%2E%2e", "%2F"],
+  [".%2e", "%2F"],
+] as const;
+const METHODS = ["PUT", "GET", "DELETE", "PATCH", "POST", "HEAD", "OPTIONS"];
+const SEGMENTS_MAX = 32;
+
+/** The keys of `length` segments with one `//` in each position, with and without a last slash. */
+function* keysWithEmptySegment(length: number): Generator<string[]> {
+  const segments = Array.from({ length }, (_, index) => `s${index}`);
+  for (let empty = 0; empty < length; empty++) {
+    yield segments.with(empty, "");
+    yield [...segments.with(empty, ""), ""];
+  }
+}
+
 const put = (target: string) => ({ target, method: "PUT", body: '{"value":"new"}' });
 
 describe.each(Object.keys(NODES) as (keyof typeof NODES)[])("at %s", (kind) => {
@@ -65,6 +89,8 @@ describe.each(Object.keys(NODES) as (keyof typeof NODES)[])("at %s", (kind) => {
     ["a/../b", "b", "%2F"],
     ["a/%2E%2e/b", "b", "%2F"],
     ["a/./b", "a/b", "%2F"],
+    ["a/b/c/smb://d/e\\f", "a/b/c/smb://d/e/f", "%5C"],
+    ["a/b/c/smb://d/../f", "a/b/c/smb://f", "%2F"],
     ["..", "", "?key=.."],
     [".", "", "?key=.."],
   ])("the key %s is not mistaken for %s", async (sent, taken, advice) => {
@@ -90,12 +116,40 @@ describe.each(Object.keys(NODES) as (keyof typeof NODES)[])("at %s", (kind) => {
     ["a+b", "a+b"],
     ["100%25", "100%"],
     [`${"d/".repeat(40)}e`, `${"d/".repeat(40)}e`],
+    [`${"d/".repeat(30)}/e`, `${"d/".repeat(30)}/e`],
+    ["a/b/c/file:///d", "a/b/c/file:///d"],
+    ["http://a/b/http://c/", "http://a/b/http://c/"],
+    ["a#b/../c\\d", "a#b/../c\\d"],
     ["\xc3\xa9", "é"],
     ["%C3%A9", "é"],
     ["%ef%bf%bd", "\ufffd"],
   ])("%s refers to the key %s", async (sent, key) => {
     const { status, text } = await send(base(), put(`/kv/${sent}`));
     expect([status, text]).toEqual([200, expect.stringContaining(`"key":${JSON.stringify(key)}`)]);
+  });
+
+  test("a key with one // in any position is reached as sent, or refused", async () => {
+    const usedSegments = `${new URL(base()).pathname}/kv`.match(/[^/]+/g)!.length;
+    const longest = SEGMENTS_MAX - usedSegments;
+    const every = Array.from({ length: longest - 1 }, (_, index) => index + 2);
+    const some = [6, longest];
+    const lengths = byTier({ quick: some, all: kind === "a leader" ? every : some, long: every });
+    let turn = 0;
+    for (const segments of lengths.flatMap((length) => [...keysWithEmptySegment(length)])) {
+      const key = segments.join("/");
+      expect((await send(base(), put(`/kv/${key}`))).text).toContain(`"key":"${key}"`);
+
+      // The faults, their positions and the methods take turns.
+      turn += 1;
+      const [fault, advice] = REWRITTEN_SEGMENTS[turn % REWRITTEN_SEGMENTS.length]!;
+      const method = METHODS[turn % METHODS.length]!;
+      const named = segments.filter((segment) => segment !== "");
+      const faulty = segments.with(segments.indexOf(named[turn % named.length]!), fault);
+      const target = `/kv/${faulty.join("/")}`;
+      const { status, text } = await send(base(), { target, method });
+      expect(status, `${method} ${target}`).toBe(400);
+      if (method !== "HEAD") expect(text).toContain(advice);
+    }
   });
 
   test("programs can still use a key that contains U+FFFD", async () => {
@@ -186,4 +240,27 @@ describe.each(Object.keys(NODES) as (keyof typeof NODES)[])("at %s", (kind) => {
     const answer = await call("PUT", `${base()}/kv/marked`, '\ufeff{"value":1}');
     expect([answer.status, answer.body.key]).toEqual([200, "marked"]);
   });
+});
+
+test.each([
+  ["PUT", "/kv/", () => group.followers[0]!.url],
+  ["PUT", "/via/leader/kv/", () => group.followers[0]!.url],
+  ["PUT", "/put/", () => group.leader.url],
+  ["POST", "/put/", () => group.leader.url],
+  ["GET", "/get/", () => group.leader.url],
+  ["POST", "/replicate/", () => cluster.workers[0]!.url],
+])("%s %s checks a key that contains a URL", async (method, route, base) => {
+  const key = "users/ann/links/smb://server/docs";
+  const sendKey = (rest: string) => send(base(), { ...put(`${route}${key}${rest}`), method });
+  expect((await sendKey("\\plan")).text).toContain("write it as %5C");
+  expect((await sendKey("/../plan")).text).toContain("slashes as %2F");
+  expect((await sendKey("/plan")).text).not.toContain("invalid_request");
+});
+
+test.each([
+  ["several empty segments among its first five", "a///b/c/d/e\\f"],
+  ["33 segments, of which the runtime leaves 31", `${"d/".repeat(30)}../e`],
+  ["two empty segments, of which the runtime leaves one", "a/b/c/file:///../d"],
+])("a rewritten path is refused if it has %s", async (_, key) => {
+  expect((await send(group.leader.url, put(`/kv/${key}`))).status).toBe(400);
 });

@@ -4,6 +4,7 @@ import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { call } from "../support/http/call.ts";
+import { sendRaw } from "../support/http/raw-http.ts";
 import { runKvnode } from "../support/processes/kvnode-process.ts";
 import { addressesToOpen } from "../support/processes/lab-cluster.ts";
 import { type LocalCluster, startLocalCluster } from "../support/processes/local-cluster.ts";
@@ -56,6 +57,20 @@ describe("a cluster with --auto-failover", () => {
     expect((await call("PUT", `${url}/kv/a%2Fb`, { value: "ü" })).status).toBe(200);
     expect((await call("GET", `${cluster.worker(2)}/kv/a%2Fb`)).body.value).toBe("ü");
     expect((await runKvnode(["status", "--node", url])).stdout).toContain("worker6");
+  });
+
+  test("refuses a rewritten path on its first port and at its console", async () => {
+    const [page = ""] = addressesToOpen(cluster.stdout());
+    for (const base of [cluster.url, `${new URL(page).origin}/via/leader`]) {
+      const { host, port, pathname } = new URL(`${base}/kv/`);
+      const get = (key: string) => {
+        const head = `GET ${pathname}${key} HTTP/1.1\r\nHost: ${host}\r\nConnection: close`;
+        return sendRaw(Number(port), `${head}\r\n\r\n`);
+      };
+      expect(await get("a\\b")).toContain("write it as %5C");
+      expect(await get("a/b/c/smb://d/../e")).toContain("slashes as %2F");
+      expect(await get("a/b/c/smb://d/e")).toContain('"key":"a/b/c/smb://d/e"');
+    }
   });
 
   test("accepts same-origin requests on its first port and refuses cross-site ones", async () => {

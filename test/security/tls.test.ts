@@ -63,6 +63,12 @@ test.if(hasLinux("shared ports"))("certificates are replaced without a lost requ
   }
   stopped = true;
   await writers;
+  // The new listener needs its own routes to notice a rewritten path.
+  const { connection } = await connect(follower.url);
+  const path = "/kv/a/b/c/smb://d\\e";
+  const rewritten = requestTo(follower.url, { method: "DELETE", path, headers });
+  expect(await connection.exchange(rewritten, 10_000)).toMatchObject({ status: 400 });
+  connection.close();
   expect(logged(leader, "follower.lost")).toEqual([]);
   expect((await nodes.start(follower.env).finished).stderr).toContain("is in use");
   expect((await follower.stop()).code).toBe(0);

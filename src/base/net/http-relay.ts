@@ -10,7 +10,9 @@ export function relay(
 ): Promise<Response | "unsent" | "lost"> {
   // If a reused connection closed, the runtime would resend the request by itself.
   const once = { redirect: "manual", keepalive: false } as const;
-  return fetch(url, { ...request, ...once, tls: tls as BunFetchRequestInitTLS }).catch((error) =>
+  // A node takes a `#` as part of the key, whereas `fetch` would drop it and all that follows.
+  const whole = url.replace(/#.*/, (rest) => rest.replace(/[#/\\]/g, encodeURIComponent));
+  return fetch(whole, { ...request, ...once, tls: tls as BunFetchRequestInitTLS }).catch((error) =>
     wasNeverSent(error) ? "unsent" : "lost",
   );
 }

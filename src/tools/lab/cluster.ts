@@ -33,7 +33,7 @@ import {
   welcomeToGroup,
   welcomeToPartitioned,
 } from "./cluster/welcome.ts";
-import { type LabPage, serveLab } from "./serve-lab.ts";
+import { type LabParts, serveLab } from "./serve-lab.ts";
 
 /** The flags that the command itself reads. The others are passed to the nodes as settings. */
 interface ClusterFlags {
@@ -46,9 +46,8 @@ interface ClusterFlags {
   readonly verbose?: boolean;
 }
 
-export interface ClusterParts {
+export interface ClusterParts extends LabParts {
   readonly storedMembers: StoredMembers;
-  readonly labPage: LabPage;
 }
 
 const DEFAULT_WORKERS = 4;
@@ -179,8 +178,8 @@ async function cluster(flags: ClusterFlags, parts: ClusterParts): Promise<void> 
   const { verbose = false } = flags;
   const running = new RunningCluster(plan, { verbose, breakable: !security.guarded });
   const watch = hasGateway ? new FailoverWatch(running, groupLeaderFinder(running)) : undefined;
-  const gateway = watch && openGateway(running, watch, security);
-  const lab = serveLab(running, parts.labPage, security);
+  const gateway = watch && openGateway(running, watch, security, parts.withPathCheck);
+  const lab = serveLab(running, parts, security);
   const isLegacy = flags.autoFailover && !hasGateway;
   try {
     await running.run(async () => {

@@ -5,6 +5,7 @@ import { printNote } from "../cli/io/output.ts";
 import { asFailure } from "../cli/nodes/errors.ts";
 import { BLOCKED_PORTS } from "./cluster/blocked-ports.ts";
 import type { ClusterSecurity } from "./cluster/cluster-security.ts";
+import type { WithPathCheck } from "./cluster/gateway.ts";
 import type { NodePlan } from "./cluster/node-plan.ts";
 import { findTakenPorts } from "./cluster/ports.ts";
 import type { RunningCluster } from "./cluster/running-cluster.ts";
@@ -13,10 +14,15 @@ import { LocalLab } from "./faults/local-lab.ts";
 import { lessonRoutes } from "./lessons/api.ts";
 
 /** Adds the page's assets and access checks to handlers that return undefined for other paths. */
-export type LabPage = (
+type LabPage = (
   handlers: readonly ((request: Request) => Promise<Response | undefined>)[],
   lab: Pick<LocalLab, "partitioned" | "nodes">,
 ) => (request: Request) => Response | Promise<Response>;
+
+export interface LabParts {
+  readonly labPage: LabPage;
+  readonly withPathCheck: WithPathCheck;
+}
 
 /** The page is only reachable from this machine, regardless of where the nodes listen. */
 const HOST = "127.0.0.1";
@@ -25,7 +31,7 @@ const PORTS_TRIED = 20;
 const IDLE_SECONDS = 60;
 
 /** Returns undefined if the cluster has to run without the page. */
-export function serveLab(running: RunningCluster, page: LabPage, { guarded }: ClusterSecurity) {
+export function serveLab(running: RunningCluster, parts: LabParts, { guarded }: ClusterSecurity) {
   if (guarded) {
     printNote(
       "kvnode cluster: faults and lessons are disabled, because they would bypass TLS, " +
@@ -41,15 +47,15 @@ export function serveLab(running: RunningCluster, page: LabPage, { guarded }: Cl
   const lab = new LocalLab(running);
   const ended = new AbortController();
   const routes = { ...labRoutes(lab), ...lessonRoutes(lab, ended.signal) };
-  const answer = page([(request) => route(routes, request)], lab);
+  const answer = parts.labPage([(request) => route(routes, request)], lab);
   const server = Bun.serve({
     hostname: HOST,
     port,
-    fetch(request, server) {
+    ...parts.withPathCheck((request, server) => {
       // The proxy has its own time limits, and deleting a large prefix may take minutes.
       if (request.url.includes("/via/")) server.timeout(request, 0);
       return answer(request);
-    },
+    }),
     development: false,
     reusePort: false,
     idleTimeout: IDLE_SECONDS,

@@ -4,41 +4,17 @@
  * request would silently operate on a different key.
  *
  * The runtime's router still sees the original path. We therefore register a route for each path
- * shape, and compare the matched segments with the normalized URL.
+ * shape (`path-shapes.ts`), and compare the matched segments with the normalized URL.
  */
 import { FORWARDED_HEADER } from "#core/contracts/interfaces/forward-port.ts";
 import { errorAnswer } from "../response/answers.ts";
 import { invalidRequest } from "./body.ts";
-
-/** The decoded segments of the original path: `s0`, `s1` and so on. `/kv/{key}` has no `s0`. */
-export type PathSegments = Readonly<Record<string, string>>;
-
-/** The maximum number of segments to compare. Deeper paths are not checked. */
-const SEGMENTS_MAX = 32;
-/** The same limit for paths with an empty segment (`a//b`). */
-const WITH_EMPTY_MAX = 5;
+import { hasRoute, type PathSegments, routesBySegments } from "./path-shapes.ts";
 
 /** U+FFFD, as the runtime and nearly all programs escape it. */
 const REPLACEMENT = "%EF%BF%BD";
 
 const BACKSLASHES = /\\|%5c/gi;
-
-/** Builds server routes that send every path shape to one handler, and capture its segments. */
-export function routesBySegments<Handler>(handler: Handler): Record<string, Handler> {
-  // The router decodes each segment that it captures, so the hot path captures only its key.
-  let all = ["/", "/kv/:s1"];
-  let patterns = [""];
-  for (let index = 0; index < SEGMENTS_MAX; index++) {
-    const full = patterns.map((pattern) => `${pattern}/:s${index}`);
-    const mayBeEmpty = index > 0 && index < WITH_EMPTY_MAX;
-    const withEmpty = mayBeEmpty ? patterns.map((pattern) => `${pattern}/`) : [];
-    patterns = [...full, ...withEmpty];
-    all = [...all, ...patterns, ...full.map((pattern) => `${pattern}/`)];
-  }
-  // In this order, the runtime registers them in half the time, which saves 40 ms of each start.
-  all.sort().reverse();
-  return Object.fromEntries(all.map((pattern) => [pattern, handler]));
-}
 
 /** Returns an error response if the URL differs from what the client sent, or else undefined. */
 export function refuseRewrittenUrl(
@@ -48,12 +24,24 @@ export function refuseRewrittenUrl(
   const { url } = request;
   const start = url.indexOf("/", url.indexOf("://") + 3);
   if (segments !== undefined && isPlain(url, start, segments)) return undefined;
-  const query = url.indexOf("?", start);
-  const path = query === -1 ? url.slice(start) : url.slice(start, query);
-  const reason =
-    (segments === undefined ? misreadUnrouted(path) : misreadRouted(path, segments)) ??
-    misreadBytes(url, request.headers);
+  const reason = misreadPath(url, start, segments) ?? misreadBytes(url, request.headers);
   return reason === undefined ? undefined : errorAnswer(invalidRequest(reason));
+}
+
+/**
+ * Returns the handlers for a server that proxies requests to nodes. It must check paths itself,
+ * because a node receives only the normalized one.
+ */
+export function withPathCheck<Server>(
+  answer: (request: Request, server: Server) => Response | Promise<Response>,
+) {
+  const fetch: typeof answer = (request, server) => {
+    const { url, params } = request as Request & { params?: PathSegments };
+    const start = url.startsWith("/") ? 0 : url.indexOf("/", url.indexOf("://") + 3);
+    const reason = misreadPath(url, start, params);
+    return reason === undefined ? answer(request, server) : errorAnswer(invalidRequest(reason));
+  };
+  return { routes: routesBySegments(fetch), fetch };
 }
 
 /** Fast path for `/kv/{key}`: two segments before and after, with no backslash or escape. */
@@ -64,11 +52,12 @@ function isPlain(url: string, start: number, { s0, s1 }: PathSegments): boolean 
   return second !== -1 && isLast && !url.includes("%");
 }
 
-/** No route matched the original path. If one would match the normalized path, it was rewritten. */
-function misreadUnrouted(path: string): string | undefined {
-  const shown = path.slice(1).split("/");
-  const isUnknown = shown.length > (shown.includes("") ? WITH_EMPTY_MAX : SEGMENTS_MAX);
-  return isUnknown || path.startsWith("//") ? undefined : DOTS;
+function misreadPath(url: string, start: number, segments?: PathSegments): string | undefined {
+  const query = url.indexOf("?", start);
+  const path = query === -1 ? url.slice(start) : url.slice(start, query);
+  if (segments !== undefined) return misreadRouted(path, segments);
+  // No route matched the original path. If one matches the normalized path, it was rewritten.
+  return hasRoute(path) ? DOTS : undefined;
 }
 
 function misreadRouted(path: string, segments: PathSegments): string | undefined {

@@ -15,7 +15,8 @@ import type { Certificates, ServerTls } from "../../security/certificates.ts";
 import { refuseBrowserLink } from "../access/cross-site.ts";
 import { gatePeer, refuseOtherHost } from "../access/guard.ts";
 import type { Connections } from "../connections.ts";
-import { refuseRewrittenUrl, routesBySegments } from "../request/rewritten-url.ts";
+import { routesBySegments } from "../request/path-shapes.ts";
+import { refuseRewrittenUrl } from "../request/rewritten-url.ts";
 import { NO_STORE } from "../response/answers.ts";
 
 /** Handles the requests that are upgraded to links between nodes. */

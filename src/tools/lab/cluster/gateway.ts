@@ -25,11 +25,17 @@ const HOP_HEADERS = ["connection", "keep-alive", "transfer-encoding", "content-l
 /** How long the old listener keeps serving its connections after a certificate renewal. */
 const RENEWAL_MS = 30_000;
 
+type Answer = (request: Request, server: Server<undefined>) => Response | Promise<Response>;
+
+/** Returns a server's handlers, which refuse paths that the runtime has rewritten. */
+export type WithPathCheck = (answer: Answer) => { routes: Record<string, Answer>; fetch: Answer };
+
 /** Starts listening immediately. The caller must stop the server. */
 export function openGateway(
   running: RunningCluster,
   watch: FailoverWatch,
   { certificates, dialer, guarded }: ClusterSecurity,
+  withPathCheck: WithPathCheck,
 ): Listeners<Server<undefined>> {
   const draining = new Set<string>();
   const forward: Gateway["forward"] = (...all) => forwardOnce(dialer, ...all);
@@ -52,7 +58,7 @@ export function openGateway(
       ...(tls && { tls }),
       // A watch stream can be idle for a long time.
       idleTimeout: 0,
-      fetch: (request) => answer(request).catch(errorResponse),
+      ...withPathCheck((request) => answer(request).catch(errorResponse)),
     });
   const listeners = new Listeners(open(certificates.server, false));
   certificates.onRenewal((tls) => listeners.replace((shared) => open(tls, shared), RENEWAL_MS));
