@@ -303,6 +303,25 @@ describe.if(has("redis-server"))("an import from Redis", () => {
     expect(denied.stderr).not.toContain("every command");
   });
 
+  test("a dry run without a node says nothing that holds only for an import", async () => {
+    const at = freePort();
+    const source = await startRedis(at, {});
+    await source.set("job", "1");
+    await source.select(3);
+    await source.set("job", "1");
+    await source.lastsave();
+    const check = () => runKvnode(["import", "--dry-run", "--from", urlOf(at, "3")]);
+    const { code, stderr } = await check();
+    expect(code).toBe(0);
+    expect(stderr).not.toMatch(/goes to|--db|import|^kvnode refuses/m);
+    expect(stderr).toContain("Database 0 has 1 key; to check it, end the URL with /0.");
+    expect(stderr).toMatch(/^Unless it runs as a single kvnode redis-server, .*\n +LASTSAVE/m);
+    expect((await run(urlOf(at, "3"), ["--dry-run"])).stderr).toContain("goes to database 0");
+
+    await source.set("k".repeat(16_385), "1");
+    expect((await check()).stderr).toContain("kvnode redis-server does not start with data");
+  });
+
   test("reads every primary of a Redis cluster", async () => {
     const nodes = await Promise.all(
       [0, 8_192].map(async (firstSlot) => {

@@ -127,6 +127,12 @@ describe.if(has("redis-server"))("with a small file", () => {
     expect(await keys()).toEqual(["0:a", "3:b"]);
   });
 
+  test("a dry run says where the keys go only if it has a node", async () => {
+    const words = ["import", fileWith("dump.rdb", rdb), "--dry-run"];
+    expect((await runKvnode(words)).stderr).toStartWith("The keys are in databases 0 and 3.");
+    expect((await succeed(words)).stderr).toStartWith("The keys go to databases 0 and 3");
+  });
+
   test("an export selects by --db and --prefix, and needs only an old version", async () => {
     await succeed(["import", fileWith("dump.rdb", rdb)]);
     const b = { "3:b": { type: "string", value: "2", expiresAtMs: FAR_MS } };

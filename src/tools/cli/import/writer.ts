@@ -10,13 +10,18 @@ export interface WriterOptions extends ClientOptions {
   readonly hasNode?: boolean;
 }
 
+/** Such a dry run also precedes a change of image, so its notes must not assume an import. */
+export function isDryRunWithoutNode({ dryRun = false, hasNode = false }: WriterOptions): boolean {
+  return dryRun && !hasNode;
+}
+
 /** Undefined for a dry run that has no node to check the entries. */
 export async function writerFor(
   options: WriterOptions,
   { isSnapshot = false } = {},
 ): Promise<BulkWriter | undefined> {
-  const { dryRun, hasNode } = options;
-  if (dryRun && !hasNode) return undefined;
+  if (isDryRunWithoutNode(options)) return undefined;
+  const { dryRun } = options;
   return BulkWriter.at(clientOf(options), { distinct: true, dryRun, isSnapshot }).catch(
     (error: Error) => {
       if (!dryRun) throw error;

@@ -7,6 +7,7 @@ import { printNote } from "../../io/output.ts";
 import type { Sources } from "../../transfer/libraries.ts";
 import { SkippedKeys } from "../input-file.ts";
 import { importKeys, type KeySource, type RedisImportOptions } from "../redis/import-redis.ts";
+import { isDryRunWithoutNode } from "../writer.ts";
 import { openRecords } from "./open-files.ts";
 import { RecordCopier } from "./record-copier.ts";
 
@@ -34,7 +35,7 @@ export async function importRedisFiles(
           "leave them out.",
       );
     }
-    noteDatabases(databases, options.db);
+    noteDatabases(databases, options);
     const copy: KeySource["copy"] = async (sink, onKey) => {
       const copier = new RecordCopier(sink, options.db);
       for (const record of records()) {
@@ -79,7 +80,8 @@ function survey(records: Iterable<RedisRecord>) {
 const LIBRARY_NAME = /^#![^\n]*?\sname=["']?(\w+)/i;
 
 /** As for every other source, --db says where the keys go. */
-function noteDatabases(databases: readonly number[], db: number | undefined): void {
+function noteDatabases(databases: readonly number[], options: FilesImportOptions): void {
+  const { db } = options;
   const names = list(databases.map(String), databases.length);
   if (databases.length > 1 && db !== undefined) {
     throw new UsageError(
@@ -87,7 +89,13 @@ function noteDatabases(databases: readonly number[], db: number | undefined): vo
         "that they keep their numbers.",
     );
   }
-  if (databases.length > 1) printNote(`The keys go to databases ${names}, as in Redis.`);
-  else if (names)
+  if (databases.length === 0) return;
+  const isOne = databases.length === 1;
+  if (isDryRunWithoutNode(options)) {
+    printNote(`The keys are in ${isOne ? "database" : "databases"} ${names}.`);
+  } else if (isOne) {
     printNote(`Database ${names} of Redis goes to database ${db ?? names} of kvnode.`);
+  } else {
+    printNote(`The keys go to databases ${names}, as in Redis.`);
+  }
 }

@@ -13,7 +13,7 @@ import {
   printPreview,
   refuseSkipped,
 } from "../report.ts";
-import { type WriterOptions, writerFor } from "../writer.ts";
+import { isDryRunWithoutNode, type WriterOptions, writerFor } from "../writer.ts";
 import type { RedisTarget } from "./connection.ts";
 import { type Copied, copyKey, EntrySink } from "./entry-sink.ts";
 import { copyLibraries, previewLibraries, readLibraries } from "./libraries.ts";
@@ -46,7 +46,7 @@ export interface KeySource {
 
 export async function importRedis(url: string, options: RedisImportOptions): Promise<void> {
   const target = await targetOf(url, options);
-  using servers = await openServers(target);
+  using servers = await openServers(target, { onlyChecks: isDryRunWithoutNode(options) });
   for (const note of servers.notes) printNote(note);
   const commands = options.dryRun ? await checkUsedCommands(servers.connections) : {};
   const source: KeySource = {
@@ -91,6 +91,12 @@ export async function importKeys(source: KeySource, options: RedisImportOptions,
   const outcome = { entries, skipped, skippedLibraries: left + withheld, json: options.json };
   if (options.dryRun) printPreview(first, outcome, findings);
   else printImported(source.name, rate, outcome);
+  if (skipped.total > 0 && isDryRunWithoutNode(options)) {
+    printNote(
+      "kvnode redis-server does not start with data that it can't hold, so remove that data " +
+        "before you replace Redis with it.",
+    );
+  }
   refuseSkipped(outcome, options);
 }
 

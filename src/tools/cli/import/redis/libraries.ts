@@ -17,8 +17,8 @@ export async function previewLibraries(sources: Sources): Promise<number> {
   // Loaded on demand, so that other commands start without the server's code.
   const { refusedCalls, tryLibraries } = await import("../../transfer/try-libraries.ts");
   const failures = tryLibraries(sources);
-  const names = report(sources, failures, "the import would not load");
-  if (names.length > 0) printNote(`The import would load ${showLibraries(names)}.`);
+  const names = report(sources, failures, "kvnode would not load");
+  if (names.length > 0) printNote(`kvnode would load ${showLibraries(names)}.`);
   for (const [name, source] of sources) {
     for (const call of refusedCalls(source.toString("latin1"))) {
       printNote(`Warning: the library ${name} calls ${call}`);
@@ -69,7 +69,7 @@ export async function readLibraries(servers: readonly RedisConnection[]) {
       const amount = /^number_of_libraries:(\d+)/m.exec(String(info))?.[1];
       if (amount ? amount === "0" : /unknown (sub)?command/i.test(reply.message)) continue;
       printNote(
-        `Warning: function libraries are not copied, because ${redis.name} refuses FUNCTION ` +
+        `Warning: the function libraries can't be read, because ${redis.name} refuses FUNCTION ` +
           "LIST; allow it, for example with the ACL rule +function|list.",
       );
       return { sources: undefined, withheld: Number(amount ?? 0) };

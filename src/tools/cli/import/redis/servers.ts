@@ -21,8 +21,11 @@ type SlotRange = [first: number, last: number, primary: [host: Buffer | null, po
 
 export type RedisServers = Awaited<ReturnType<typeof openServers>>;
 
-/** Connects to all of them, so that an unreachable one is found before anything is written. */
-export async function openServers(target: RedisTarget) {
+/**
+ * Connects to all of them, so that an unreachable one is found before anything is written. With
+ * `onlyChecks`, the notes do not assume that an import follows.
+ */
+export async function openServers(target: RedisTarget, { onlyChecks = false } = {}) {
   using opened = new DisposableStack();
   const open = async (at: RedisTarget) =>
     opened.adopt(await RedisConnection.open(at), (it) => it.close());
@@ -50,7 +53,7 @@ export async function openServers(target: RedisTarget) {
     );
   };
   const infos = await Promise.all(connections.map(readInfo));
-  const notes = notesOf(infos.map(({ text }) => text).join(""), target);
+  const notes = notesOf(infos.map(({ text }) => text).join(""), target, onlyChecks);
   return Object.assign(opened.move(), { connections, keyCount, notes, checkUnchanged });
 }
 
@@ -90,17 +93,19 @@ async function readCluster(connection: RedisConnection, target: RedisTarget) {
 }
 
 /** Sentences about where the keys go and what stays behind, given the INFO of every primary. */
-function notesOf(info: string, { database = 0, path }: RedisTarget): string[] {
+function notesOf(info: string, { database = 0, path }: RedisTarget, onlyChecks: boolean): string[] {
   const to = selectedDatabase();
   const advice = to === database ? "" : `; use --db ${database} to keep its number`;
-  const notes = [`Database ${database} of Redis goes to database ${to} of kvnode${advice}.`];
+  const move = `Database ${database} of Redis goes to database ${to} of kvnode${advice}.`;
+  const notes = onlyChecks ? [] : [move];
   for (const [db, rows] of Map.groupBy(info.matchAll(/^db(\d+):keys=(\d+)/gm), ([, db]) => db)) {
     if (Number(db) === database) continue;
     const keys = rows.reduce((sum, row) => sum + Number(row[2]), 0);
-    notes.push(
-      `Database ${db} has ${count(keys, "key")}; to import it, ` +
-        `end the URL with ${path ? "?db=" : "/"}${db}, and choose where it goes with --db.`,
-    );
+    const select = `end the URL with ${path ? "?db=" : "/"}${db}`;
+    const how = onlyChecks
+      ? `to check it, ${select}`
+      : `to import it, ${select}, and choose where it goes with --db`;
+    notes.push(`Database ${db} has ${count(keys, "key")}; ${how}.`);
   }
   return [...notes, ...OMISSIONS.flatMap(([sign, note]) => (sign.test(info) ? note : []))];
 }

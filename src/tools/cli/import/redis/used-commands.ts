@@ -8,6 +8,8 @@ type Server = Pick<RedisConnection, "name" | "pipeline">;
 /** What replicas, Sentinel, a cluster and its modules send, and the import's own CLUSTER SLOTS. */
 const NOT_FROM_APPLICATIONS =
   /^(psync|replconf|slaveof|replicaof|failover|config\|rewrite|(restore-)?asking|cluster\b.*|_.*)$/;
+/** These keep working after a change of image. */
+const OF_SINGLE_NODE = /^(SAVE|BGSAVE|LASTSAVE|BGREWRITEAOF|SHUTDOWN)$/;
 /** Redis 6.0 has no count of failed calls. */
 const ROW = /^cmdstat_([^:\s]+):calls=(\d+)(?:.*failed_calls=(\d+))?/gm;
 
@@ -33,11 +35,17 @@ export async function checkUsedCommands(primaries: readonly Server[]) {
     })
     .sort((one, other) => other.calls - one.calls || one.name.localeCompare(other.name));
   const used = "that clients have used since Redis started or reset its statistics";
-  const { length } = refusedCommands;
-  if (length > 0) printNote(`kvnode refuses ${count(length, "command")} ${used}:`);
-  else if (commandsChecked) printNote(`kvnode has every command ${used}.`);
-  for (const { name, calls, advice } of refusedCommands) {
-    printNote(`  ${name} (${count(calls, "call")}): ${advice}`);
+  if (refusedCommands.length === 0 && commandsChecked) {
+    printNote(`kvnode has every command ${used}.`);
+  }
+  const byRefuser = Map.groupBy(refusedCommands, ({ name }) =>
+    OF_SINGLE_NODE.test(name) ? "Unless it runs as a single kvnode redis-server, kvnode" : "kvnode",
+  );
+  for (const [refuser, commands] of byRefuser) {
+    printNote(`${refuser} refuses ${count(commands.length, "command")} ${used}:`);
+    for (const { name, calls, advice } of commands) {
+      printNote(`  ${name} (${count(calls, "call")}): ${advice}`);
+    }
   }
   if (primaries.length > 1) printNote(`kvnode has no cluster mode. ${adviceFor("cluster")}`);
   return { commandsChecked, refusedCommands };
