@@ -157,7 +157,11 @@ test(
     );
 
     // The way back, with the files from before the group still in the volume.
-    await up(KVNODE, { redis: member("redis"), ...copies });
+    const published = { ...member("redis"), KVNODE_REDIS_ADDRESS: "127.0.0.1:6380" };
+    await up(KVNODE, { redis: published, ...copies });
+    // A container can't reach the host's ports, so it must not warn about them.
+    const status = await compose(...exec, "redis", "kvnode", "status", "--json");
+    expect(status).not.toContain("no Redis port answers");
     await compose(...exec, "redis", "kvnode", "check", "--wait", "30s");
     await compose(...exec, "redis", "kvnode", "export", "/data/dump.rdb");
     await compose("stop");

@@ -2,13 +2,22 @@
 import { connect } from "node:net";
 import { hostnameOf, isLoopback } from "#base/loopback.ts";
 import { list, nodeInSentence } from "#base/words.ts";
+import type { StatusAnswer } from "#core/contracts/api/status.ts";
 import { note } from "#server/diagnosis/note.ts";
-import type { NodeResources } from "#server/diagnosis/resources.ts";
 import type { NodeClient } from "../nodes/node-client.ts";
+import { isNetworkIsolated } from "./isolated-network.ts";
 
-export async function silentAddresses(nodes: readonly NodeResources[], entry: NodeClient) {
-  const tried = nodes.map(async ({ node, redis }) => {
-    if (!redis?.address || (await answers(redis.address, entry))) return [];
+type Advertiser = Pick<StatusAnswer, "node" | "address" | "redis">;
+
+export async function silentAddresses(
+  nodes: readonly Advertiser[],
+  entry: NodeClient,
+  isIsolated = isNetworkIsolated(),
+) {
+  const tried = nodes.map(async ({ node, address, redis }) => {
+    if (!redis?.address) return [];
+    if (isIsolated && mayBePublished(redis.address, address)) return [];
+    if (await answers(redis.address, entry)) return [];
     return `${redis.address} (${nodeInSentence(node)})`;
   });
   const silent = (await Promise.all(tried)).flat();
@@ -17,6 +26,14 @@ export async function silentAddresses(nodes: readonly NodeResources[], entry: No
     "here. If clients can't connect either, open the port, or correct REDIS_ADDRESS " +
     "(KVNODE_REDIS_ADDRESS for kvnode redis-server).";
   return silent.length > 0 ? [note(warning)] : [];
+}
+
+/**
+ * Whether the address may be a port that is published on the host's 127.0.0.1, which a container
+ * can't reach. Nodes that reach each other over loopback share one container, as in development.
+ */
+function mayBePublished(redisAddress: string, nodeAddress: string | null): boolean {
+  return isLoopback(`http://${redisAddress}`) && !isLoopback(nodeAddress ?? "");
 }
 
 /** An error such as NOAUTH is an answer, so no token is sent. With TLS, connecting is enough. */
