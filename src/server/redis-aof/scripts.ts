@@ -10,6 +10,8 @@ import { ScriptShelf } from "../redis/scripts/shelf.ts";
 const MIB = 1024 * 1024;
 /** Much more than a client's script gets, because this one has already succeeded. */
 const BUDGET = { memoryBytes: 256 * MIB, timeMs: 60_000 };
+/** Redis 6 seeds every script like this, so that a replay draws the same random numbers. */
+const SEED = 0;
 
 export class ReplayedScripts {
   readonly #lua = new Lua(BUDGET);
@@ -30,9 +32,16 @@ export class ReplayedScripts {
     const script = /^eval$/i.test(name) ? this.add(text) : this.#known.get(text.toLowerCase());
     if (script === undefined) return "names a script that the file lacks";
     const keys = rest.splice(0, toCount(count));
-    const [deadlineMs, host] = [runningMs() + BUDGET.timeMs, { call, log() {} }];
     try {
-      const reply = this.#lua.run({ script, keys, args: rest, protocol: 2, deadlineMs, host });
+      const reply = this.#lua.run({
+        script,
+        keys,
+        args: rest,
+        protocol: 2,
+        seed: SEED,
+        deadlineMs: runningMs() + BUDGET.timeMs,
+        host: { call, log() {} },
+      });
       return isCompileError(reply) ? "has a script that does not compile" : undefined;
     } catch (error) {
       if (!(error instanceof BudgetExceeded)) throw error;

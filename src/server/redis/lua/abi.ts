@@ -40,6 +40,7 @@ export const FUNCTION_INDEXES = {
   luaL_checklstring: 246,
   luaL_checknumber: 251,
   luaL_checkany: 250,
+  luaL_checkinteger: 252,
   luaL_optinteger: 253,
   luaL_loadbuffer: 264,
   luaB_tonumber: 293,
@@ -48,7 +49,7 @@ export const FUNCTION_INDEXES = {
 /** Every argument and result is a number: a pointer, an integer or a double. */
 type CFunction = (...args: number[]) => number;
 
-/** The exports of the rewritten module. */
+/** The exports of the rewritten module, besides those of conversions.ts. */
 export type Api = Readonly<Record<keyof typeof FUNCTION_INDEXES | OwnExport, CFunction>> & {
   readonly memory: WebAssembly.Memory;
   readonly __indirect_function_table: WebAssembly.Table;
@@ -67,25 +68,15 @@ type OwnExport =
 /** The number of imported functions, which precede the module's own in the indexes. */
 export const IMPORTS = 21;
 
+/** The number of functions, including imported ones, and of types. Added ones follow them. */
+export const FUNCTION_COUNT = 532;
+export const TYPE_COUNT = 39;
+
 /** The indexes of the module's own global that metering reads, and of the two that it appends. */
 export const WASM_GLOBALS = { stackPointer: 0, fuel: 2, temporary: 3 } as const;
 
 /** The import that metered code calls. Only the package's `redis.setresp` used it. */
 export const INTERRUPT = { name: "host_redis_setresp", index: 3 } as const;
-
-/** Replacements in the code of functions, by index and in hexadecimal. */
-export const PATCHES: Readonly<Record<number, readonly (readonly [string, string])[]>> = {
-  // A store of one byte becomes one of two, which also clears `isCopied` in a new string.
-  [FUNCTION_INDEXES.luaS_newlstr]: [["41003a0006", "41003b0006"]],
-  // `string.format`. C's `long` has 32 bits here, so `%d` would cut off a time in milliseconds.
-  323: [
-    // The length modifier `l` becomes `j`, which stands for 64 bits.
-    ["41ec003b", "41ea003b"],
-    // The argument of `%d` and `%i`, and then of `%o`, `%u` and `%x`, is stored as an i64.
-    ["fc02360220", "fc06370320"],
-    ["fc03360230", "fc06370330"],
-  ],
-};
 
 /** The number of entries in the table of function pointers. */
 export const TABLE_SIZE = 157;

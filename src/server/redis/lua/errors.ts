@@ -1,5 +1,4 @@
 /** Lua errors as Redis 7.4 reports them: a table `{err, source, line}` that becomes a reply. */
-import { formatDouble } from "../values/double-text.ts";
 import { DEBUG, SCRATCH, TYPE } from "./abi.ts";
 import type { Machine } from "./machine.ts";
 import type { LuaTables } from "./tables.ts";
@@ -74,14 +73,25 @@ export function failureReply(machine: Machine, tables: LuaTables, sha = ""): str
       machine.typeAt(slot) === TYPE.string ? machine.stringAt(slot) : "execution failure";
     return scriptErrorReply(`ERR Error running script f_${sha}, ${text.slice(0, 100)}`);
   }
+  const table = machine.int(slot);
   const field = (name: "err" | "source" | "line"): string | undefined => {
-    const string = tables.field(machine.int(slot), name, TYPE.string);
+    const string = tables.field(table, name, TYPE.string);
     if (string !== 0) return untilZero(machine.stringAt(string));
-    const number = tables.field(machine.int(slot), name, TYPE.number);
-    return number === 0 ? undefined : formatDouble(machine.double(number));
+    const number = tables.field(table, name, TYPE.number);
+    return number === 0 ? undefined : luaText(machine, number);
   };
   const message = field("err") ?? "ERR unknown error";
   const [source, line] = [field("source"), field("line")];
   if (sha === "" || source === undefined || line === undefined) return scriptErrorReply(message);
   return scriptErrorReply(`${message} script: ${sha}, on ${source}:${line}.`);
+}
+
+/** Returns `tostring` of the number in a slot. */
+function luaText(machine: Machine, slot: number): string {
+  const { api, main } = machine;
+  api.lua_pushnil(main);
+  machine.copyValue(slot, machine.slot(main, -1));
+  const text = machine.cString(api.lua_tolstring(main, -1, 0));
+  api.lua_settop(main, -2);
+  return text;
 }

@@ -8,7 +8,7 @@ import { LuaRandom } from "./random.ts";
 import { type HostFailure, RedisLibrary } from "./redis-library.ts";
 import type { FunctionCall, LuaFunction, Run, Script, ScriptHost } from "./run.ts";
 import { shebangOf } from "./shebang.ts";
-import { clock, repeat, toNumber } from "./standard-library.ts";
+import { clock, repeat, toNumber, transcendentalFunctions } from "./standard-library.ts";
 import { structLibrary } from "./struct-library.ts";
 import { LuaTables } from "./tables.ts";
 import { ReplyEncoder, scriptErrorReply } from "./to-resp.ts";
@@ -137,7 +137,7 @@ export class LuaInterpreter {
     redis.host = host;
     redis.protocol = 2;
     redis.failure = undefined;
-    this.#random.reset();
+    this.#random.reset(run.seed);
 
     if (called) api.lua_pushvalue(main, LOADER_INDEX);
     api.lua_rawgeti(main, COMPILED_INDEX, key);
@@ -267,6 +267,7 @@ export class LuaInterpreter {
     replace("struct", structLibrary(machine));
     replace("getmetatable(_G)", { __index: (thread) => missingGlobal(machine, thread) });
     replace("math", {
+      ...transcendentalFunctions(machine),
       random: (thread) => this.#random.next(thread),
       randomseed: (thread) => this.#random.seed(thread),
     });

@@ -20,6 +20,7 @@ import {
   TYPE,
   VALUE,
 } from "./abi.ts";
+import type { Conversions } from "./conversions.ts";
 import { OUT_OF_STACK } from "./metering.ts";
 import { adapter } from "./rewrite.ts";
 import { BudgetExceeded } from "./run.ts";
@@ -62,7 +63,7 @@ const GRACE_MS = 10;
 
 /** A Lua state with the standard libraries. It can reach nothing but the functions pushed here. */
 export class Machine {
-  readonly api: Api;
+  readonly api: Api & Conversions;
   readonly main: number;
   /** Views of the memory. They are replaced when it grows, so never keep one across a call. */
   #bytes!: TextBytes;
@@ -83,7 +84,8 @@ export class Machine {
 
   constructor() {
     const { lua } = compiledModules();
-    const api = new WebAssembly.Instance(lua, this.#imports(lua)).exports as unknown as Api;
+    const { exports } = new WebAssembly.Instance(lua, this.#imports(lua));
+    const api = exports as unknown as Api & Conversions;
     this.api = api;
     this.#viewMemory();
     // The original stack of 64 KiB is too small for the nesting that Lua and cjson allow.

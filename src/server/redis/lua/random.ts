@@ -15,15 +15,14 @@ export class LuaRandom {
     this.#machine = machine;
   }
 
-  /** Forgets the seed, which would make the numbers of later scripts predictable. */
-  reset(): void {
-    this.#state = undefined;
+  /** Sets a seed, or forgets it, because it would make the numbers of later scripts predictable. */
+  reset(seed: number | undefined): void {
+    this.#state = seed === undefined ? undefined : (BigInt(seed >>> 0) << 16n) | LOW_BITS_OF_SEED;
   }
 
   /** `math.randomseed(seed)`. */
   seed(thread: number): number {
-    const seed = this.#machine.api.luaL_checknumber(thread, 1);
-    this.#state = (BigInt(seed >>> 0) << 16n) | LOW_BITS_OF_SEED;
+    this.reset(this.#machine.api.luaL_checkinteger(thread, 1));
     return 0;
   }
 
@@ -38,10 +37,12 @@ export class LuaRandom {
       api.lua_pushnumber(thread, fraction);
       return 1;
     }
-    const low = count === 1 ? 1 : api.luaL_checknumber(thread, 1) | 0;
-    const high = api.luaL_checknumber(thread, count) | 0;
+    const low = count === 1 ? 1 : api.luaL_checkinteger(thread, 1);
+    const high = api.luaL_checkinteger(thread, count);
     if (low > high) return machine.raiseArgument(thread, count, "interval is empty");
-    api.lua_pushnumber(thread, Math.floor(fraction * (high - low + 1)) + low);
+    // Redis computes the width as an `int`, which overflows.
+    const width = (high - low + 1) | 0;
+    api.lua_pushnumber(thread, Math.floor(fraction * width) + low);
     return 1;
   }
 

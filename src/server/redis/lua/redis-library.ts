@@ -1,10 +1,10 @@
 /** The `redis` table that scripts see, as in Redis 7.4. Valkey also calls it `server`. */
 import { createHash } from "node:crypto";
 import { invariant } from "#base/invariant.ts";
-import { formatDouble } from "../values/double-text.ts";
 import { STRING, TYPE, VALUE } from "./abi.ts";
 import { pushError, pushReply, withErrorCode } from "./from-resp.ts";
 import type { HostFunction, Machine } from "./machine.ts";
+import { numberText } from "./number-text.ts";
 import type { ScriptHost } from "./run.ts";
 import { untilZero } from "./to-resp.ts";
 
@@ -122,12 +122,18 @@ export class RedisLibrary {
         bytes += machine.int(machine.int(slot) + STRING.length);
         machine.checkSize(bytes);
         args.push(machine.stringAt(slot));
-      } else if (type === TYPE.number) {
-        // Adding 0 turns −0 into 0.
-        args.push(formatDouble(machine.double(slot) + 0));
-      } else return undefined;
+      } else if (type === TYPE.number) args.push(this.#numberArgument(slot));
+      else return undefined;
     }
     return args;
+  }
+
+  #numberArgument(slot: number): string {
+    const value = this.#machine.double(slot);
+    // JavaScript hides the sign of a NaN, which is the highest bit of its second word.
+    if (Number.isNaN(value) && this.#machine.int(slot + 4) < 0) return "-nan";
+    // Adding 0 turns −0 into 0.
+    return numberText(value + 0);
   }
 
   #reply(thread: number, field: "err" | "ok"): number {
@@ -186,7 +192,8 @@ export class RedisLibrary {
     if (this.#machine.count(thread) !== 1) {
       return this.#raise(thread, "redis.set_repl() requires one argument.");
     }
-    if ((this.#machine.api.lua_tonumber(thread, 1) & ~CONSTANTS.REPL_ALL) === 0) return 0;
+    const { api } = this.#machine;
+    if ((api.toInt32(api.lua_tonumber(thread, 1)) & ~CONSTANTS.REPL_ALL) === 0) return 0;
     return this.#raise(
       thread,
       "Invalid replication flags. Use REPL_AOF, REPL_REPLICA, REPL_ALL or REPL_NONE.",

@@ -1,4 +1,4 @@
-/** Turns the package's module into one that is metered, can grow, and exports Lua's C API. */
+/** Patches and meters the package's module, lets it grow, and exports Lua's C API from it. */
 
 import { createHash } from "node:crypto";
 import { invariant } from "#base/invariant.ts";
@@ -7,13 +7,15 @@ import {
   IMPORTS,
   INITIAL_PAGES,
   INTERRUPT,
-  PATCHES,
   STACK_LIMIT,
   TABLE_SIZE,
+  TYPE_COUNT,
   WASM_GLOBALS,
   WASM_SHA256,
 } from "./abi.ts";
+import { conversionFunctions } from "./conversions.ts";
 import { metering } from "./metering.ts";
+import { patched } from "./patches.ts";
 import {
   joinModuleBytes,
   leb,
@@ -49,9 +51,14 @@ export function rewrite(original: Uint8Array): Uint8Array<ArrayBuffer> {
 
   replace(SECTION.table, () => [[1, FUNCTION_REFERENCE, NO_MAXIMUM], leb(TABLE_SIZE)]);
   replace(SECTION.memory, () => [[1, NO_MAXIMUM], leb(INITIAL_PAGES)]);
+  const added = conversionFunctions();
+  const exported = [
+    ...Object.entries(FUNCTION_INDEXES),
+    ...added.map(({ name, index }) => [name, index] as const),
+  ];
   append(
     SECTION.export,
-    Object.entries(FUNCTION_INDEXES).map(([name, index]) =>
+    exported.map(([name, index]) =>
       joinModuleBytes([sized(Buffer.from(name)), [FUNCTION_EXPORT], leb(index)]),
     ),
   );
@@ -67,17 +74,12 @@ export function rewrite(original: Uint8Array): Uint8Array<ArrayBuffer> {
     );
     return [leb(bodies.length), ...bodies.flatMap((body) => [leb(body.length), body])];
   });
-  return moduleOf(sections);
-}
-
-function patched(body: Uint8Array, index: number): Uint8Array {
-  const copy = Buffer.from(body);
-  for (const [from, to] of PATCHES[index] ?? []) {
-    for (let at = copy.indexOf(from, "hex"); at >= 0; at = copy.indexOf(from, at, "hex")) {
-      copy.write(to, at, "hex");
-    }
+  for (const [at, { type, body }] of added.entries()) {
+    append(SECTION.type, [type]);
+    append(SECTION.function, [leb(TYPE_COUNT + at)]);
+    append(SECTION.code, [sized(body)]);
   }
-  return copy;
+  return moduleOf(sections);
 }
 
 /**
@@ -87,7 +89,7 @@ function patched(body: Uint8Array, index: number): Uint8Array {
 export function adapter(): Uint8Array<ArrayBuffer> {
   const [a, f] = [sized(Buffer.from("a")), sized(Buffer.from("f"))];
   return moduleOf([
-    [SECTION.type, [1, 0x60, 1, OP.i32, 1, OP.i32]],
+    [SECTION.type, [1, OP.function, 1, OP.i32, 1, OP.i32]],
     [SECTION.import, joinModuleBytes([[1], a, f, [FUNCTION_EXPORT, 0]])],
     [SECTION.export, joinModuleBytes([[1], f, [FUNCTION_EXPORT, 0]])],
   ]);

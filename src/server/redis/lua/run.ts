@@ -48,6 +48,8 @@ export interface Run {
   readonly keys: readonly string[];
   readonly args: readonly string[];
   readonly protocol: 2 | 3;
+  /** The seed of `math.random`. Without one, the numbers are unpredictable. */
+  readonly seed?: number;
   /** When the script is stopped, on the clock of running-time.ts. */
   readonly deadlineMs: number;
   readonly host: ScriptHost;

@@ -1,12 +1,17 @@
 /** Replacements for functions of Lua's standard library. */
 import { STRING, TYPE } from "./abi.ts";
-import type { Machine } from "./machine.ts";
+import type { HostFunction, Machine } from "./machine.ts";
 import { runningMs } from "./running-time.ts";
 
 const MAX_UNSIGNED = 2n ** 64n - 1n;
 
 /** Integers of up to this many decimal digits are exact. */
 const EXACT_DIGITS = 15;
+
+const TRANSCENDENTAL = [
+  ...(["sin", "cos", "tan", "asin", "acos", "atan"] as const),
+  ...(["sinh", "cosh", "tanh", "exp", "log", "log10"] as const),
+];
 
 /**
  * `tonumber`. The module's own keeps only 32 bits if a base is given, and emulates 128-bit floats
@@ -33,11 +38,34 @@ export function toNumber(machine: Machine, thread: number): number {
 /** `string.rep`. Lua's copies byte by byte, so a huge string would exhaust the time first. */
 export function repeat(machine: Machine, thread: number): number {
   const text = machine.stringArgument(thread, 1);
-  const times = Math.trunc(machine.api.luaL_checknumber(thread, 2));
-  const isEmpty = text === "" || !(times > 0);
+  const times = machine.api.luaL_checkinteger(thread, 2);
+  const isEmpty = text === "" || times <= 0;
   if (!isEmpty) machine.checkSize(text.length * times);
   machine.pushString(thread, isEmpty ? "" : text.repeat(times));
   return 1;
+}
+
+/**
+ * The functions of `math` whose last digit depends on the C library. The module has musl's, whereas
+ * the runtime calls the system's, as Redis does.
+ */
+export function transcendentalFunctions({ api }: Machine): Record<string, HostFunction> {
+  const returning = (thread: number, value: number): number => {
+    api.lua_pushnumber(thread, value);
+    return 1;
+  };
+  const functions: Record<string, HostFunction> = {
+    atan2: (thread) => {
+      // Redis checks the second argument first, which decides the error if both are wrong.
+      const x = api.luaL_checknumber(thread, 2);
+      return returning(thread, Math.atan2(api.luaL_checknumber(thread, 1), x));
+    },
+  };
+  for (const name of TRANSCENDENTAL) {
+    const f = Math[name];
+    functions[name] = (thread) => returning(thread, f(api.luaL_checknumber(thread, 1)));
+  }
+  return functions;
 }
 
 /** `os.clock`: the CPU time in seconds. */

@@ -21,6 +21,7 @@ const SIZES: Readonly<Record<string, number>> = {
 };
 const MAX_INTEGER_BYTES = 32;
 const DEFAULT_ALIGNMENT = 8;
+const TOO_SHORT = "data string too short";
 
 /** One option of a format string that stands for data. */
 interface Item {
@@ -50,7 +51,7 @@ function pack(machine: Machine, thread: number): number {
       const text = machine.stringArgument(thread, index++);
       if (text.length < item.size) return machine.raiseArgument(thread, index, "string too short");
       packed += item.option === "s" ? `${text}\0` : text.slice(0, item.size || text.length);
-    } else packed += encodeNumber(machine.api.luaL_checknumber(thread, index++), item);
+    } else packed += encodeBits(argumentBits(machine, thread, index++, item), item);
     machine.checkSize(packed.length + ++pieces * REPLY_PIECE_BYTES);
   }
   machine.pushString(thread, packed);
@@ -62,8 +63,9 @@ function unpack(machine: Machine, thread: number): number {
   const items = itemsOf(machine, thread);
   const data = api.luaL_checklstring(thread, 2, 0);
   const length = machine.int(data - STRING.bytes + STRING.length);
-  let at = api.luaL_optinteger(thread, 3, 1) - 1;
-  if (at < 0) return machine.raiseArgument(thread, 3, "offset must be 1 or greater");
+  let at = api.optionalPosition(thread, 3, 1) - 1;
+  if (at === -1) return machine.raiseArgument(thread, 3, "offset must be 1 or greater");
+  if (at < 0 || at > length) return machine.raiseArgument(thread, 2, TOO_SHORT);
   const before = machine.count(thread);
   for (const item of items) {
     at += paddingAt(at, item);
@@ -72,12 +74,10 @@ function unpack(machine: Machine, thread: number): number {
       if (machine.count(thread) === before || api.lua_isnumber(thread, -1) === 0) {
         return machine.raise(thread, "format 'c0' needs a previous size");
       }
-      bytes = Math.trunc(api.lua_tonumber(thread, -1));
+      bytes = Number(BigInt.asUintN(64, api.toUint64(api.lua_tonumber(thread, -1))));
       api.lua_settop(thread, -2);
     }
-    if (!(bytes >= 0 && at + bytes <= length)) {
-      return machine.raiseArgument(thread, 2, "data string too short");
-    }
+    if (at + bytes > length) return machine.raiseArgument(thread, 2, TOO_SHORT);
     if (api.lua_checkstack(thread, 2) === 0) {
       return machine.raise(thread, "stack overflow (too many results)");
     }
@@ -89,7 +89,7 @@ function unpack(machine: Machine, thread: number): number {
       machine.pushString(thread, text);
     } else if (item.option === "c") api.lua_pushlstring(thread, data + at, bytes);
     else if (item.option !== "x") {
-      api.lua_pushnumber(thread, decodeNumber(machine.text(data + at, bytes), item));
+      pushBits(machine, thread, decodeBits(machine.text(data + at, bytes), item), item);
     }
     at += bytes;
   }
@@ -139,24 +139,34 @@ function paddingAt(position: number, { alignment }: Item): number {
   return alignment === 0 ? 0 : (alignment - (position & (alignment - 1))) & (alignment - 1);
 }
 
-function encodeNumber(value: number, { option, size, bigEndian }: Item): string {
-  const whole = Buffer.alloc(MAX_INTEGER_BYTES);
-  if (option === "f") whole.writeFloatLE(value);
-  else if (option === "d") whole.writeDoubleLE(value);
-  else if (Number.isFinite(value)) {
-    whole.writeBigUInt64LE(BigInt.asUintN(64, BigInt(Math.trunc(value))));
+/** Converts an argument to the item's C type. Every integer has 64 bits at this point. */
+function argumentBits({ api }: Machine, thread: number, index: number, { option }: Item): bigint {
+  if (option === "f") return api.checkFloatBits(thread, index);
+  if (option === "d") return api.checkDoubleBits(thread, index);
+  return api.toUint64(api.luaL_checknumber(thread, index));
+}
+
+function pushBits({ api }: Machine, thread: number, bits: bigint, { option, size }: Item): void {
+  if (option === "f") api.pushFloatBits(thread, bits);
+  else if (option === "d") api.pushDoubleBits(thread, bits);
+  else if (option === option.toUpperCase()) api.lua_pushnumber(thread, Number(bits));
+  else {
+    // x64 shifts modulo 64, so Redis looks for the sign of `i9` where `i1` has it.
+    const signBits = -1n << BigInt((8 * size - 1) & 63);
+    api.lua_pushnumber(thread, Number((bits & signBits) === 0n ? bits : bits | signBits));
   }
+}
+
+function encodeBits(bits: bigint, { size, bigEndian }: Item): string {
+  const whole = Buffer.alloc(MAX_INTEGER_BYTES);
+  whole.writeBigInt64LE(bits);
   const bytes = whole.subarray(0, size);
   return (bigEndian ? bytes.reverse() : bytes).toString("latin1");
 }
 
-function decodeNumber(text: string, { option, size, bigEndian }: Item): number {
+function decodeBits(text: string, { size, bigEndian }: Item): bigint {
   const whole = Buffer.alloc(MAX_INTEGER_BYTES);
   whole.write(text, "latin1");
   if (bigEndian) whole.subarray(0, size).reverse();
-  if (option === "f") return whole.readFloatLE();
-  if (option === "d") return whole.readDoubleLE();
-  const unsigned = whole.readBigUInt64LE();
-  const isSigned = option === option.toLowerCase();
-  return Number(isSigned ? BigInt.asIntN(8 * Math.min(size, 8), unsigned) : unsigned);
+  return whole.readBigUInt64LE();
 }

@@ -1,8 +1,8 @@
 /** Converts the result of a script to RESP, by Redis's rules. */
-import { formatDouble } from "../values/double-text.ts";
 import { TYPE } from "./abi.ts";
 import { trimLineBreaks } from "./from-resp.ts";
 import type { Machine } from "./machine.ts";
+import { numberText } from "./number-text.ts";
 import type { LuaTables } from "./tables.ts";
 
 /** The deepest nesting of a reply. A cyclic table reaches it. */
@@ -103,7 +103,7 @@ export class ReplyEncoder {
     const status = tables.field(table, "ok", TYPE.string);
     if (status !== 0) return `+${oneLine(untilZero(this.#string(status)))}\r\n`;
     const double = tables.field(table, "double", TYPE.number);
-    if (double !== 0) return this.#scalar(",", formatDouble(machine.double(double)));
+    if (double !== 0) return this.#scalar(",", numberText(machine.double(double)));
     const big = tables.field(table, "big_number", TYPE.string);
     if (big !== 0) return this.#scalar("(", oneLine(this.#string(big)));
     const verbatim = tables.field(table, "verbatim_string", TYPE.table);

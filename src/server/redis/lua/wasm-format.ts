@@ -7,6 +7,7 @@ const HEADER = [0x00, 0x61, 0x73, 0x6d, 1, 0, 0, 0];
 export const SECTION = {
   type: 1,
   import: 2,
+  function: 3,
   table: 4,
   memory: 5,
   global: 6,
@@ -14,20 +15,42 @@ export const SECTION = {
   code: 10,
 } as const;
 
-/** Opcodes, and the type codes that appear among them. */
+/** Opcodes, and the type codes that appear among them. Arithmetic is on i32 unless named. */
 export const OP = {
   loop: 0x03,
   if: 0x04,
+  else: 0x05,
   end: 0x0b,
   call: 0x10,
+  select: 0x1b,
+  localGet: 0x20,
+  localTee: 0x22,
   globalGet: 0x23,
   globalSet: 0x24,
   noResult: 0x40,
   const: 0x41,
+  f64Const: 0x44,
   lessThan: 0x48,
+  greaterThan: 0x4a,
+  function: 0x60,
+  f64LessThan: 0x63,
+  f64AtLeast: 0x66,
   subtract: 0x6b,
   shiftRight: 0x76,
+  f64: 0x7c,
+  i64: 0x7e,
   i32: 0x7f,
+  i64Xor: 0x85,
+  f64Abs: 0x99,
+  f64Subtract: 0xa1,
+  lowHalf: 0xa7,
+  i64FromU32: 0xad,
+  f32FromF64: 0xb6,
+  f64FromF32: 0xbb,
+  bitsOfF32: 0xbc,
+  bitsOfF64: 0xbd,
+  f32FromBits: 0xbe,
+  f64FromBits: 0xbf,
   extended: 0xfc,
 } as const;
 

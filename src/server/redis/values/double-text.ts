@@ -29,10 +29,24 @@ export function formatDouble(number: number): string {
   if (!Number.isFinite(number)) return number > 0 ? "inf" : "nan";
   if (Number.isInteger(number) && number <= 2 ** 62) return String(BigInt(number));
   if (number >= 0.001 && number < 10_000) return String(number);
-  const scientific = number.toExponential();
-  const [digits = "", exponent] = scientific.replace(".", "").split("e");
-  // The power of ten of the last digit.
-  const scale = Number(exponent) + 1 - digits.length;
-  if (scale < -6 || scale > 7) return scientific;
-  return scale < 0 ? String(number) : digits + "0".repeat(scale);
+  const { digits, scale } = shortestDigits(number);
+  return formatDigits(digits, scale);
+}
+
+/** The digits of a positive number. `scale` is the power of ten of the last one. */
+export function shortestDigits(number: number): { digits: string; scale: number } {
+  const [digits = "", exponent] = number.toExponential().replace(".", "").split("e");
+  return { digits, scale: Number(exponent) + 1 - digits.length };
+}
+
+/** Writes `digits * 10^scale` in Redis's notation. */
+export function formatDigits(digits: string, scale: number): string {
+  const exponent = scale + digits.length - 1;
+  if (scale >= 0 && scale <= 7) return digits + "0".repeat(scale);
+  if (scale < 0 && (scale >= -6 || Math.abs(exponent) < 4)) {
+    const padded = digits.padStart(1 - scale, "0");
+    return `${padded.slice(0, scale)}.${padded.slice(scale)}`;
+  }
+  const fraction = digits.length > 1 ? `.${digits.slice(1)}` : "";
+  return `${digits[0]}${fraction}e${exponent < 0 ? "" : "+"}${exponent}`;
 }

@@ -75,6 +75,18 @@ describe.each([
     expect(keys).toEqual({ "1:k": ["2"], "1:n": ["2"], "0:a": ["v"] });
   });
 
+  test("gives each script of Redis 6 the random numbers that it had", async () => {
+    const draw = ["EVAL", "redis.call('rpush', 'l', math.random(1e9))", "0"];
+    // Redis 6.2 has stored these.
+    expect(await keysAfter(draw, draw)).toEqual({ "0:l": ["=170828037", "=170828037", "list"] });
+  });
+
+  test("converts a script's large numbers as Redis does", async () => {
+    const source =
+      "redis.call('set', 'a', string.format('%x', cmsgpack.unpack(cmsgpack.pack(1e19))))";
+    expect(await keysAfter(["EVAL", source, "0"])).toEqual({ "0:a": ["8ac7230489e80000"] });
+  });
+
   const LARGE = "x".repeat(30_001);
   const LONG = "k".repeat(20_000);
   const REFUSED = expect.stringMatching(/^a value is larger than [^u]*$/);

@@ -76,7 +76,7 @@ describe("the memory budget stops", () => {
   const copies = "local s, t = ('x'):rep(1e6), {} for i = 1, 5000 do t[i] = s end";
 
   test.each([
-    ["a string of gigabytes", "pcall(string.rep, 'x', 4e9)"],
+    ["a string of gigabytes", "pcall(string.rep, 'xx', 2e9)"],
     ["a string that doubles", "local s = 'x' while true do pcall(function() s = s .. s end) end"],
     ["a table that grows", "pcall(function() local t = {} for i = 1, 1e9 do t[i] = {} end end)"],
     ["a huge concatenation", `${copies} pcall(table.concat, t)`],
