@@ -47,7 +47,7 @@ test("a flush inside MULTI is a part of the transaction", async () => {
   using wire = await dialAs("write");
   const exec = async (...all: string[]) => (await wire.pipelined(["MULTI", ...all, "EXEC"])).pop();
   await wire.oneByOne(["FLUSHALL", "SELECT 2", "SET other 1", "SELECT 0", "HSET h old 1"]);
-  expect(await exec("FLUSHALL", "SETRANGE m 99999999 x")).toStartWith("-ERR A value of ");
+  expect(await exec("FLUSHALL", "SETRANGE m 99999999 x")).toStartWith("-ERR string exceeds ");
   expect(await exec("SADD m 1", "DBSIZE", "FLUSHDB", "KEYS *", "HSET h new 1", "HKEYS h")).toBe(
     `*6\r\n:1\r\n:2\r\n${OK}*0\r\n:1\r\n*1\r\n${bulk("new")}`,
   );

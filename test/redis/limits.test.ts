@@ -63,7 +63,9 @@ test.each([
 ])("%s beyond a limit fails a whole script or MULTI, but not a pipeline", async (name, args) => {
   using wire = dial(follower);
   const [command, count] = [[name, ...args], `INCR ${name}`];
-  const error = expect.stringMatching(/^-ERR A value of 1048577 bytes .* 1048576;/);
+  const error = expect.stringMatching(
+    /^-ERR string exceeds .* A value of 1048577 bytes .* 1048576;/,
+  );
   await wire.ask(`SETRANGE full ${MIB - 1} x`);
   const script = "redis.call('INCR', KEYS[1]) pcall(redis.pcall, unpack(ARGV))";
   expect(await wire.ask(["EVAL", script, "1", name, ...command])).toEqual(error);

@@ -165,7 +165,9 @@ test("commands wait until a node that has just started knows its group", async (
   using stack = new DisposableStack();
   const ask = (node: GroupNode, line: string) => stack.use(dial(node)).ask(line);
   const waiting = [ask(hasty, "SUBSCRIBE a"), ask(early, "SSUBSCRIBE a")];
-  expect(await ask(hasty, "PUBLISH a 1")).toStartWith("-LOADING ");
+  expect(await ask(hasty, "PUBLISH a 1")).toStartWith(
+    "-LOADING Redis is loading the dataset in memory. This node ",
+  );
   for (const line of NEED_A_GROUP.split("|")) waiting.push(ask(early, line));
   nodes.start({ ...PATIENT, FOLLOWERS: `${early.url},${hasty.url}`, WRITE_QUORUM: "1" });
   for (const reply of await Promise.all(waiting)) expect(reply).toMatch(/^[+:*$]/);

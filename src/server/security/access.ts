@@ -6,8 +6,9 @@ import type { Token } from "./tokens.ts";
 
 /** Clients look for the first words. */
 export const PROTECTED_MODE =
-  "Redis is running in protected mode, so only clients on its own host may connect. Start it " +
-  "with requirepass, or with protected-mode no if its network is trusted.";
+  "Redis is running in protected mode because protected mode is enabled and no password is set " +
+  "for the default user. Only clients on its own host may connect. Start it with requirepass, " +
+  "or with protected-mode no if its network is trusted.";
 
 /** Who may log in. */
 export interface Logins {

@@ -18,9 +18,12 @@ import type { Token } from "./tokens.ts";
 import { includesRole, type TokenRole } from "./tokens-file.ts";
 
 /** Throws `forbidden` unless the token has this role or a higher one. */
-export function checkRole({ name, role }: Grant, needed: TokenRole): void {
-  if (includesRole(role, needed)) return;
-  throw refusal(
+export function checkRole(token: Grant, needed: TokenRole): void {
+  if (!includesRole(token.role, needed)) throw beyondRole(token, needed);
+}
+
+export function beyondRole({ name, role }: Grant, needed: TokenRole): KvError {
+  return refusal(
     "forbidden",
     `The token ${name} has the role ${role}; use one with the role ${needed}.`,
   );

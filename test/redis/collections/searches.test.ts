@@ -106,7 +106,9 @@ test("BY, GET and STORE stay within the partition", async () => {
   using wire = dial(workers[0]);
   await wire.ask(`RPUSH {a}l ${times(20, String).join(" ")}`);
   for (const options of ["BY w*", "GET w* STORE {a}l"]) {
-    expect(await wire.ask(`SORT {a}l ${options}`)).toStartWith("-CROSSSLOT ");
+    expect(await wire.ask(`SORT {a}l ${options}`)).toStartWith(
+      "-CROSSSLOT Keys in request don't hash to the same slot. The command used keys in different ",
+    );
   }
   for (const line of ["SORT {a}l", "GEORADIUS {a}g 0 0 1 m"]) {
     const replies = await wire.oneByOne(times(5, (at) => `${line} STORE {${at}}l`));

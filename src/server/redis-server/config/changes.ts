@@ -28,7 +28,7 @@ export function readChange(directive: string, value: string): Changes | undefine
   const changeable = CHANGEABLE.find((each) => each === name);
   if (changeable !== undefined) return { [name]: HONORED[changeable]([value]) };
   if (name in HONORED) {
-    throw new NotAllowed("it can't change at run time, so set it when the node starts");
+    throw new NotAllowed("can't set immutable config. Set it when the node starts.");
   }
   const [unsafe, warned] = [UNSAFE[name], WARNED[name]];
   if (unsafe === undefined) checkIgnored(name, [value]);

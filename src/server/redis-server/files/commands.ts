@@ -11,6 +11,9 @@ const ADMIN = { needs: "admin" } as const;
 /** These wait for the disk, and MULTI would run them only after its later writes. */
 const WAITING = { ...ADMIN, check: refuseInMulti, slowOnPurpose: true } as const;
 const SAVING = "Background save already in progress";
+const REWRITING =
+  "Another child process is active (AOF?): can't BGSAVE right now. An AOF rewrite is in " +
+  "progress; use BGSAVE SCHEDULE.";
 const SHUTDOWN_OPTIONS = ["save", "nosave", "now", "force", "abort"];
 
 export function commandsFor(saves: Saves): Commands {
@@ -60,7 +63,7 @@ function saveInBackground([, ...options]: Args, saves: Saves): Reply {
   if (!/^(schedule)?$/i.test(options.join(" "))) fail("syntax error");
   if (saves.has("background")) fail(SAVING);
   const waits = saves.has("rewrite");
-  if (waits && options.length === 0) fail("An AOF rewrite is in progress; use BGSAVE SCHEDULE.");
+  if (waits && options.length === 0) fail(REWRITING);
   void saves.save("background");
   return `+Background saving ${waits ? "scheduled" : "started"}\r\n`;
 }

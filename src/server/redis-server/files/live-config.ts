@@ -52,7 +52,10 @@ export class LiveConfig implements Configuration {
 
   #prepare(name: string, value: string): () => void {
     if (this.#parts.saves.hasJoinedGroup) {
-      throw new NotAllowed("this node has joined a group, so set it on each member at its start");
+      throw new NotAllowed(
+        "can't set immutable config. This node has joined a group, so set it on each member at " +
+          "its start.",
+      );
     }
     const changes = readChange(name, value);
     if (changes === undefined) {

@@ -1,11 +1,11 @@
 /** Decides whether a connection's command may run, and whether it needs to. */
 
 import { checkJoined } from "#core/contracts/interfaces/peers.ts";
-import { beyondPrefix, checkRole, checkScope } from "../../security/scope.ts";
+import { checkScope } from "../../security/scope.ts";
 import type { Token } from "../../security/tokens.ts";
 import { checkWhileSubscribed } from "../commands/clients/pubsub.ts";
 import { checkLevel, checkScriptLevel } from "../commands/table/level.ts";
-import { denialOf } from "../commands/table/permissions.ts";
+import { checkCommand, denialOf } from "../commands/table/permissions.ts";
 import { toKey } from "../commands/toolkit/arguments.ts";
 import { keysOf } from "../commands/toolkit/plans.ts";
 import type { Args } from "../resp/parser.ts";
@@ -43,9 +43,8 @@ function checkAcl(token: Token, command: NamedCommand, args: Args, { server }: C
   if (denial !== undefined) throw new ReplyError(`NOPERM ${denial}`);
 }
 
-function checkRoleAndPrefix(token: Token, command: Command, args: Args, client: Client): void {
-  if (command.needs !== "nothing") checkRole(token, command.needs);
-  if (command.needs === "admin" && token.prefix !== "") throw beyondPrefix(token);
+function checkRoleAndPrefix(token: Token, command: NamedCommand, args: Args, client: Client): void {
+  checkCommand(token, command);
   // The store checks keys too. Checking here fails only this command, before any of it runs.
   if (token.prefix !== "")
     for (const key of keysOf(command, args)) checkScope(token, toKey(key, client));

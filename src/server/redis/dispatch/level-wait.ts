@@ -10,7 +10,7 @@ import { errorReply } from "../resp/errors.ts";
 import type { Args, Parser } from "../resp/parser.ts";
 import { type Reply, ReplyError } from "../resp/reply.ts";
 import type { Client } from "../session/client.ts";
-import { AWAITS_LOAD } from "./loading.ts";
+import { AWAITS_LOAD, LOADING } from "./loading.ts";
 
 const CHECK_EVERY_MS = 50;
 
@@ -43,7 +43,7 @@ export async function hold(
     if (subscribes) client.quits = true;
     if (error === AWAITS_LOAD) return refuse(AWAITS_LOAD);
     const { message } = error === JOINING ? JOINING : LEVEL_PENDING;
-    return refuse(new ReplyError(`LOADING ${peers.awaitedStep ?? message}`));
+    return refuse(new ReplyError(`${LOADING}. ${peers.awaitedStep ?? message}`));
   }
   counts.commands -= 1;
   following.putBack(args);

@@ -3,11 +3,10 @@
 import type { Grant, RedisCall } from "#core/contracts/requests/operations.ts";
 import { runOperations } from "#core/engine/operations/table.ts";
 import type { View } from "#core/engine/view.ts";
-import { checkRole } from "../../security/scope.ts";
 import { includesRole } from "../../security/tokens-file.ts";
 import { keyArguments, runsInScripts } from "../commands/table/command.ts";
 import { checkLevel } from "../commands/table/level.ts";
-import { denialOf } from "../commands/table/permissions.ts";
+import { checkCommand, denialOf } from "../commands/table/permissions.ts";
 import { findCommand, lookUp } from "../commands/table/table.ts";
 import { keysUsedBy } from "../commands/toolkit/plans.ts";
 import { reach } from "../commands/toolkit/reach.ts";
@@ -171,7 +170,7 @@ export class ScriptSession implements InScript, ScriptHost {
     const { token } = this;
     const denial = token && denialOf(token, command, args);
     if (denial !== undefined) fail(`ACL failure in script: ${denial}`);
-    if (token && !token.acl && command.needs !== "nothing") checkRole(token, command.needs);
+    if (token && !token.acl) checkCommand(token, command);
     if (command.needs === "write" && !this.#run.writes) {
       fail("Write commands are not allowed from read-only scripts.");
     }

@@ -10,8 +10,10 @@ import type { Budgets } from "#base/memory/budgets.ts";
 import { named } from "#base/terms.ts";
 import { toByteString } from "#base/utf8.ts";
 import { checkJoined, type Isolation, type Peers } from "#core/contracts/interfaces/peers.ts";
-import { checkScope } from "../../security/scope.ts";
+import type { Grant } from "#core/contracts/requests/operations.ts";
+import { beyondPrefix, checkScope } from "../../security/scope.ts";
 import type { Token } from "../../security/tokens.ts";
+import { NO_CHANNEL_ACCESS, RefusalWithSentence } from "../resp/errors.ts";
 import { fail, type Protocol } from "../resp/reply.ts";
 import { Census } from "./census.ts";
 import { Deliveries, type DeliveriesOptions } from "./deliveries.ts";
@@ -80,7 +82,6 @@ export class Channels {
   /** Throws unless these names may be used now. For a pattern, `token` is left out. */
   check(names: readonly string[], token?: Token): void {
     checkJoined(this.#options.peers);
-    const prefix = channelPrefixOf(token);
     for (const name of names) {
       if (name.length > TEXT_KEY_BYTES_MAX) {
         throw refusal(
@@ -89,7 +90,9 @@ export class Channels {
             "shorten it.",
         );
       }
-      if (token !== undefined) checkScope(token, name.startsWith(prefix) ? token.prefix : "");
+      // This fails only for a revoked token.
+      if (token !== undefined) checkScope(token, token.prefix);
+      checkChannel(name, token);
     }
   }
 
@@ -226,6 +229,11 @@ export class Channels {
 /** ACL rules have channels of their own, which are checked when a command is admitted. */
 export function channelPrefixOf(token: Pick<Token, "prefix" | "acl"> | undefined): string {
   return token?.acl === undefined ? prefixOf(token) : "";
+}
+
+export function checkChannel(name: string, token: Grant | undefined): void {
+  if (token === undefined || name.startsWith(channelPrefixOf(token))) return;
+  throw new RefusalWithSentence(NO_CHANNEL_ACCESS, beyondPrefix(token));
 }
 
 /** A token's prefix, with one character per byte. */

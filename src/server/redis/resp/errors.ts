@@ -1,4 +1,7 @@
-/** Maps the store's errors to Redis error codes. */
+/**
+ * Maps the store's errors to Redis errors. Programs recognize an error by Redis's first sentence,
+ * so that precedes kvnode's own message wherever it is true.
+ */
 import { type ErrorCode, KvError } from "#base/errors.ts";
 import { UncheckedKey } from "#core/contracts/requests/keys.ts";
 import { type Reply, ReplyError } from "./reply.ts";
@@ -12,8 +15,36 @@ const CODES: Partial<Record<ErrorCode, string>> = {
   out_of_memory: "OOM",
 };
 
+export const NO_KEY_ACCESS = "No permissions to access a key";
+export const NO_CHANNEL_ACCESS = "No permissions to access a channel";
+export const CROSS_SLOT = "CROSSSLOT Keys in request don't hash to the same slot";
+const TOO_LONG = "string exceeds maximum allowed size (proto-max-bulk-len)";
+
+/** TRYAGAIN has no sentence, because Redis's is about moving slots. */
+const SENTENCES: Partial<Record<ErrorCode, string>> = {
+  unauthenticated: "Authentication required",
+  forbidden: NO_KEY_ACCESS,
+  not_enough_replicas: "Not enough good replicas to write",
+  out_of_memory: "command not allowed when used memory > 'maxmemory'",
+};
+
 export const UNBLOCKED = "-UNBLOCKED client unblocked via CLIENT UNBLOCK\r\n";
 export const WRONG_TYPE = "WRONGTYPE Operation against a key holding the wrong kind of value";
+
+/**
+ * A refusal whose code does not tell which of Redis's sentences applies. A follower receives it as
+ * a plain KvError, so its details say that it needs no second sentence.
+ */
+export class RefusalWithSentence extends KvError {
+  constructor(sentence: string, { code, message, details }: KvError) {
+    super({
+      code,
+      message: `${sentence}. ${message}`,
+      outcome: "refused",
+      details: { ...details, hasSentence: true },
+    });
+  }
+}
 
 /** Whether the error fails only its command. Others refuse the whole transaction or script. */
 export function failsOneCommand(error: unknown): boolean {
@@ -39,10 +70,14 @@ export function errorReply(error: unknown): Reply {
   const { code, status, outcome, message } = error;
   if (outcome === "indeterminate") return lineOf(`INDETERMINATE ${message}`);
   if (code === "wrong_type") return lineOf(WRONG_TYPE);
-  if (code === "many_partitions") {
-    return lineOf("CROSSSLOT Keys in request don't hash to the same slot");
-  }
-  return lineOf(`${CODES[code] ?? (status > 500 ? "TRYAGAIN" : "ERR")} ${message}`);
+  if (code === "many_partitions") return lineOf(CROSS_SLOT);
+  return lineOf(`${CODES[code] ?? (status > 500 ? "TRYAGAIN" : "ERR")} ${textOf(error)}`);
+}
+
+function textOf({ code, message, details }: KvError): string {
+  if (details.hasSentence) return message;
+  const sentence = "maxValueBytes" in details ? TOO_LONG : SENTENCES[code];
+  return sentence === undefined ? message : `${sentence}. ${message}`;
 }
 
 export function syntaxError(): ReplyError {

@@ -12,12 +12,14 @@ import { TOUCHED_BYTES_MAX } from "#core/contracts/requests/transaction.ts";
 import { Lua } from "../lua/lua.ts";
 import { BudgetExceeded, type LuaFunction, type Script } from "../lua/run.ts";
 import { runningMs } from "../lua/running-time.ts";
+import { RefusalWithSentence } from "../resp/errors.ts";
 import { ReplyError } from "../resp/reply.ts";
 import { ScriptCache } from "./cache.ts";
 import { Variables } from "./variables.ts";
 
 /** A script may log this many lines, of this many bytes each. */
 const LOGGED = { lines: 16, bytes: 1_024 };
+const LOAD_TIMEOUT = "Error registering functions: ERR FUNCTION LOAD timeout";
 
 export interface ScriptsParts extends ShareSettings {
   /** CONFIG SET may change it. */
@@ -58,7 +60,8 @@ export class Scripts {
     let lines = 0;
     const log = (level: number, text: string) => this.log({ sha, level, text }, ++lines);
     const host = { call: () => "-ERR A library can't run commands while it loads\r\n", log };
-    const functions = this.#inBudget(library, (ms) => this.lua.describe(library, host, ms));
+    const describe = (deadlineMs: number) => this.lua.describe(library, host, deadlineMs);
+    const functions = this.#inBudget(library, describe, LOAD_TIMEOUT);
     if (typeof functions === "string") throw new ReplyError(functions.slice(1, -2));
     this.#described = { sha, functions };
     return functions;
@@ -73,12 +76,16 @@ export class Scripts {
     else this.parts.logger.info("script.log", fields);
   }
 
-  #inBudget<T>(script: Script, work: (deadlineMs: number) => T): T {
+  /** `timeout` is Redis's sentence for work that takes too long, if it has one. */
+  #inBudget<T>(script: Script, work: (deadlineMs: number) => T, timeout?: string): T {
     const startedAtMs = performance.now();
     try {
       return work(runningMs() + this.parts.scriptTimeoutMs);
     } catch (error) {
-      throw error instanceof BudgetExceeded ? this.stopped(script, error.budget) : error;
+      if (!(error instanceof BudgetExceeded)) throw error;
+      const stopped = this.stopped(script, error.budget);
+      if (timeout === undefined || error.budget !== "time") throw stopped;
+      throw new RefusalWithSentence(timeout, stopped);
     } finally {
       this.parts.clock.scheduler.charge(performance.now() - startedAtMs);
     }

@@ -43,7 +43,9 @@ test("a held command is put back once the level is known", async () => {
 test("a held command is refused at its deadline", async () => {
   const { clock, following, reply } = holdCommand();
   await clock.advance(2 * TIMEOUT_MS);
-  expect(String(await reply)).toBe(`-LOADING ${LEVEL_PENDING.message}\r\n`);
+  expect(String(await reply)).toBe(
+    `-LOADING Redis is loading the dataset in memory. ${LEVEL_PENDING.message}\r\n`,
+  );
   expect(following.peek()).toBeUndefined();
 });
 

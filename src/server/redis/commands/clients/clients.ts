@@ -1,6 +1,6 @@
 /** The commands that watch and control connections. */
 
-import { syntaxError } from "../../resp/errors.ts";
+import { badSubcommand, syntaxError } from "../../resp/errors.ts";
 import type { Args } from "../../resp/parser.ts";
 import { fail, integer, OK, type Reply, verbatim } from "../../resp/reply.ts";
 import type { Client } from "../../session/client.ts";
@@ -99,8 +99,9 @@ async function kill(args: Args, client: Client): Promise<Reply> {
   return integer(total(await actEverywhere(client, "kill", filters)));
 }
 
-async function unblock([, , id, reason = "timeout", ...others]: Args, client: Client) {
-  if (others.length > 0) throw syntaxError();
+async function unblock(args: Args, client: Client) {
+  const [, , id, reason = "timeout", ...others] = args;
+  if (others.length > 0) throw badSubcommand(args);
   const action = reason.toLowerCase();
   if (action !== "timeout" && action !== "error") {
     fail("CLIENT UNBLOCK reason should be TIMEOUT or ERROR");

@@ -1,8 +1,7 @@
 /** Pub/sub in a script. It can't wait for other nodes, so it sees only the leader's subscribers. */
 
 import { compileGlob } from "#base/glob.ts";
-import { beyondPrefix } from "../../../security/scope.ts";
-import { channelPrefixOf } from "../../pubsub/channels.ts";
+import { channelPrefixOf, checkChannel } from "../../pubsub/channels.ts";
 import type { ChannelKind, Kind } from "../../pubsub/envelope.ts";
 import type { Args } from "../../resp/parser.ts";
 import { array, echoed, integer, type Reply } from "../../resp/reply.ts";
@@ -13,8 +12,7 @@ export function publishInScript(
   script: InScript,
   kind: ChannelKind,
 ): Reply {
-  const { token } = script;
-  if (token && !channel.startsWith(channelPrefixOf(token))) throw beyondPrefix(token);
+  checkChannel(channel, script.token);
   script.server.channels.checkPublish(channel);
   return integer(script.publish(channel, message, kind));
 }
@@ -28,8 +26,7 @@ export function countLocalSubscribers(
   { server, token }: InScript,
   kind: ChannelKind,
 ): Reply {
-  const prefix = channelPrefixOf(token);
-  if (token && names.some((name) => !name.startsWith(prefix))) throw beyondPrefix(token);
+  for (const name of names) checkChannel(name, token);
   const local = server.channels.local[kind];
   return array(names.flatMap((name) => [echoed(name), integer(local.get(name)?.size ?? 0)]));
 }

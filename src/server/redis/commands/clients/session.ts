@@ -200,8 +200,8 @@ async function hello([, version, ...options]: Args, client: Client): Promise<Rep
   if (!client.admitted) {
     throw new ReplyError(
       "NOAUTH HELLO must be called with the client already authenticated, otherwise the HELLO " +
-        "AUTH <user> <pass> option can be used to authenticate the client and select the RESP " +
-        "protocol version at the same time",
+        "<proto> AUTH <user> <pass> option can be used to authenticate the client and select the " +
+        "RESP protocol version at the same time",
     );
   }
   if (name !== undefined) client.labels.name = name;

@@ -20,7 +20,8 @@ const LARGE_ENCODINGS = {
 };
 
 const NO_FREQUENCY =
-  "-ERR An LFU maxmemory policy is not selected, access frequency not tracked.\r\n";
+  "-ERR An LFU maxmemory policy is not selected, access frequency not tracked. kvnode uses LRU " +
+  "in place of LFU; find frequently used keys with MONITOR.\r\n";
 
 export const OBJECT = inGroup("generic", {
   object: {

@@ -1,6 +1,5 @@
 /** FCALL and FUNCTION. See ../../functions/DESIGN.md. */
 import { compileGlob } from "#base/glob.ts";
-import { beyondPrefix, isConfined } from "../../../security/scope.ts";
 import { runStep } from "../../functions/leader-steps.ts";
 import { callOfStep, Libraries, type LibraryChange, resultOf } from "../../functions/libraries.ts";
 import { type Library, NAME_LENGTH_MAX } from "../../functions/library.ts";
@@ -22,6 +21,7 @@ import {
 } from "../../resp/reply.ts";
 import type { Client, Command, NodeSession, Plan } from "../../session/client.ts";
 import { auditOf } from "../keys/flush.ts";
+import { checkSharedWrite } from "../table/permissions.ts";
 import { atNode, inGroup } from "../toolkit/shapes.ts";
 import { kill, scriptPlan } from "./scripts.ts";
 
@@ -153,10 +153,9 @@ function changing(arity: number, changeOf: (args: Args) => LibraryChange): Comma
   });
 }
 
-function checkChange(_: Args, client: Client): void {
+function checkChange(args: Args, client: Client): void {
   const { token, queue, server } = client;
-  // All tokens share the libraries.
-  if (token && isConfined(token)) throw beyondPrefix(token);
+  checkSharedWrite(args, token);
   if (queue !== undefined && server.service.partitioned !== undefined) {
     fail("A change of the libraries affects every partition; send it outside MULTI.");
   }

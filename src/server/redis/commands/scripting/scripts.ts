@@ -2,7 +2,6 @@
 
 import { checkJoined } from "#core/contracts/interfaces/peers.ts";
 import type { CalledScript } from "#core/contracts/requests/operations.ts";
-import { beyondPrefix, isConfined } from "../../../security/scope.ts";
 import type { Script } from "../../lua/run.ts";
 import { hasFlag } from "../../lua/shebang.ts";
 import { prefixOf, SHARD_MARK } from "../../pubsub/channels.ts";
@@ -20,6 +19,7 @@ import {
 import { isCompileError, scriptOf } from "../../scripts/cache.ts";
 import type { Client, NodeSession, Plan } from "../../session/client.ts";
 import type { Found } from "../../session/keyspace.ts";
+import { checkSharedWrite } from "../table/permissions.ts";
 import { toInteger, toKey } from "../toolkit/arguments.ts";
 import { callBy } from "../toolkit/plans.ts";
 import { atNode, inGroup } from "../toolkit/shapes.ts";
@@ -204,10 +204,9 @@ async function exists(args: Args, client: Client): Promise<Reply> {
   return array(replies);
 }
 
-async function flush([, , ...options]: Args, { server, token }: Client): Promise<Reply> {
-  // All tokens share the scripts.
-  if (token && isConfined(token)) throw beyondPrefix(token);
-  if (!/^(a?sync)?$/i.test(options.join(" "))) {
+async function flush(args: Args, { server, token }: Client): Promise<Reply> {
+  checkSharedWrite(args, token);
+  if (!/^(a?sync)?$/i.test(args.slice(2).join(" "))) {
     fail("SCRIPT FLUSH only support SYNC|ASYNC option");
   }
   await server.scripts.cache.flush();

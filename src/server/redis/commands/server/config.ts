@@ -140,7 +140,11 @@ function pairsOf(args: Args, configuration: Configuration | undefined): Map<stri
 
 function prepare(name: string, value: string, configuration: Configuration | undefined) {
   if (configuration === undefined) {
-    fail(`CONFIG SET changes only ${NOTIFY} here; set other parameters when the node starts.`);
+    refuse(
+      name,
+      `can't set immutable config. CONFIG SET changes only ${NOTIFY} here; set other ` +
+        "parameters when the node starts.",
+    );
   }
   return configuration.prepare(name, value, (reason) => refuse(name, reason));
 }

@@ -4,6 +4,7 @@ import type { Args } from "../../resp/parser.ts";
 import { fail, OK, type Reply } from "../../resp/reply.ts";
 import type { Client } from "../../session/client.ts";
 import type { RdbScope } from "../../session/rdb-source.ts";
+import { toInteger } from "../toolkit/arguments.ts";
 import { atNode, inGroup } from "../toolkit/shapes.ts";
 import { RdbTransfer } from "./rdb-transfer.ts";
 
@@ -71,7 +72,8 @@ function configure([, ...options]: Args, client: Client): Reply {
         wishes.readsMarks ||= /^eof$/i.test(value);
         break;
       case "rdb-only":
-        if (!/^[01]$/.test(value)) fail("value is out of range, value must between 0 and 1");
+        if (![0, 1].includes(toInteger(value)))
+          fail("value is out of range, value must between 0 and 1");
         wishes.isRdbOnly = value === "1";
         break;
       case "rdb-filter-only":

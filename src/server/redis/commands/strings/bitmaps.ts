@@ -1,11 +1,11 @@
 /** Commands on the bits of a string. They check their arguments in the same order as Redis 7.4. */
 
 import { madeProgress } from "#base/progress.ts";
-import { checkValueBytes } from "#core/contracts/requests/transaction.ts";
+import { checkValueBytes, valueTooLarge } from "#core/contracts/requests/transaction.ts";
 import { bytesOfItem, StringValue } from "#core/engine/types/strings.ts";
 import type { View } from "#core/engine/view.ts";
 import { isCollection, sliceOf } from "#core/entries/formats/value.ts";
-import { syntaxError } from "../../resp/errors.ts";
+import { RefusalWithSentence, syntaxError } from "../../resp/errors.ts";
 import type { Args } from "../../resp/parser.ts";
 import { array, fail, integer, nil, type Reply, ReplyError } from "../../resp/reply.ts";
 import type { Session } from "../../session/client.ts";
@@ -23,7 +23,7 @@ import { toInteger, toKey } from "../toolkit/arguments.ts";
 import { edits, needsWrite, stores } from "../toolkit/events.ts";
 import { inGroup, readString, reads, writes } from "../toolkit/shapes.ts";
 
-const BAD_OFFSET = "ERR bit offset is not an integer or out of range";
+const BAD_OFFSET = "bit offset is not an integer or out of range";
 const BAD_TYPE =
   "ERR Invalid bitfield type. Use something like i16 u8. Note that u64 is not supported but " +
   "i64 is.";
@@ -101,8 +101,8 @@ export const BITMAPS = inGroup("bitmap", {
 });
 
 function toOffset(arg: string | undefined, unitBits = 1): number {
-  const offset = toInteger(arg, BAD_OFFSET) * unitBits;
-  if (offset < 0 || offset >= 2 ** 32) throw new ReplyError(BAD_OFFSET);
+  const offset = toInteger(arg, `ERR ${BAD_OFFSET}`) * unitBits;
+  if (offset < 0 || offset >= 2 ** 32) fail(BAD_OFFSET);
   return offset;
 }
 
@@ -221,7 +221,9 @@ function runFields(
   const length = Math.ceil(endOfWrites(fields) / 8);
   const read = length > 0 ? undefined : readString(name, session, view);
   const string = new StringValue(view, key, read);
-  checkValueBytes(length, session.server.maxValueBytes);
+  const { maxValueBytes } = session.server;
+  if (length > maxValueBytes)
+    throw new RefusalWithSentence(BAD_OFFSET, valueTooLarge(length, maxValueBytes));
   // The string grows even if no bit changes.
   if (length > string.bytes.length) string.write(length, "");
   return fields.map((field) => {

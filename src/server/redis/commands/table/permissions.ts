@@ -1,8 +1,11 @@
-/** Applies a user's ACL rules to a command, as Redis does. */
+/** Applies a user's ACL rules to a command as Redis does, or else a token's role. */
 
 import { compileGlob } from "#base/glob.ts";
 import type { Acl, Grant } from "#core/contracts/requests/operations.ts";
+import { beyondPrefix, beyondRole, isConfined } from "../../../security/scope.ts";
+import { includesRole } from "../../../security/tokens-file.ts";
 import { prefixOf } from "../../pubsub/channels.ts";
+import { NO_CHANNEL_ACCESS, NO_KEY_ACCESS, RefusalWithSentence } from "../../resp/errors.ts";
 import type { Args } from "../../resp/parser.ts";
 import type { NamedCommand, NodeCommand } from "../../session/client.ts";
 import { categoriesOf, keyArguments } from "./command.ts";
@@ -22,16 +25,39 @@ export function denialOf(user: Grant, command: NamedCommand, args: Args): string
   if (acl === undefined) return undefined;
   const verdict = verdictOf(acl.commands, command);
   if (verdict !== true && !verdict.includes(args[1]?.toLowerCase() ?? "")) {
-    return `User ${user.name} has no permissions to run the '${nameOf(command)}' command`;
+    return mayNotRun(user, nameOf(command));
   }
   if (!acl.hasKeys || user.prefix !== "") {
     const prefix = prefixOf(user);
     for (const key of keyArguments(command, args)) {
-      if (!acl.hasKeys || !key.startsWith(prefix)) return "No permissions to access a key";
+      if (!acl.hasKeys || !key.startsWith(prefix)) return NO_KEY_ACCESS;
     }
   }
   const lacksChannel = command.kind === "node" && !hasChannels(acl, command, args);
-  return lacksChannel ? "No permissions to access a channel" : undefined;
+  return lacksChannel ? NO_CHANNEL_ACCESS : undefined;
+}
+
+/** Throws unless a token without ACL rules may run the command, whatever its keys. */
+export function checkCommand(token: Grant, command: NamedCommand): void {
+  const { needs } = command;
+  if (needs === "nothing") return;
+  if (!includesRole(token.role, needs)) {
+    throw new RefusalWithSentence(mayNotRun(token, nameOf(command)), beyondRole(token, needs));
+  }
+  if (needs === "admin" && token.prefix !== "") {
+    throw new RefusalWithSentence(mayNotRun(token, nameOf(command)), beyondPrefix(token));
+  }
+}
+
+/** Throws unless the token may run a subcommand that changes what all tokens share. */
+export function checkSharedWrite([parent, subcommand]: Args, token: Grant | undefined): void {
+  if (token === undefined || !isConfined(token)) return;
+  const name = `${parent}|${subcommand}`.toLowerCase();
+  throw new RefusalWithSentence(mayNotRun(token, name), beyondPrefix(token));
+}
+
+function mayNotRun(user: Grant, command: string): string {
+  return `User ${user.name} has no permissions to run the '${command}' command`;
 }
 
 export function verdictOf(rules: string, command: NamedCommand): Verdict {

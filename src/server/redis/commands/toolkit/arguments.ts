@@ -26,6 +26,9 @@ export function toKey(arg: string | undefined, { database }: Pick<Session, "data
 export function toDatabase(arg: string | undefined): number {
   const database = toInteger(arg);
   if (database >= 0 && database < DATABASES) return database;
+  if (database !== (database | 0)) {
+    fail("value is out of range, value must between -2147483648 and 2147483647");
+  }
   fail("DB index is out of range");
 }
 

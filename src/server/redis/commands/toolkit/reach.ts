@@ -4,6 +4,7 @@ import { refusal } from "#base/errors.ts";
 import type { View } from "#core/engine/view.ts";
 import { clientKey } from "#core/entries/keys/databases.ts";
 import { beyondPrefix } from "../../../security/scope.ts";
+import { CROSS_SLOT } from "../../resp/errors.ts";
 import { ReplyError } from "../../resp/reply.ts";
 import type { Session } from "../../session/client.ts";
 
@@ -31,7 +32,7 @@ export function reach(key: string, session: Session, view: View): string {
     }
     const user = scriptKeys === undefined ? "command" : "script";
     throw new ReplyError(
-      `CROSSSLOT The ${user} used keys in different partitions; give them the same hash tag.`,
+      `${CROSS_SLOT}. The ${user} used keys in different partitions; give them the same hash tag.`,
     );
   }
   view.discover(key);
