@@ -1,5 +1,8 @@
 /** An error starts with the first sentence that Redis 7.4 sends for the same cause. */
 import { beforeAll, describe, expect, test } from "bun:test";
+import { errorReply } from "#server/redis/resp/errors.ts";
+import { checkScope } from "#server/security/scope.ts";
+import type { Token } from "#server/security/tokens.ts";
 import { start } from "../support/processes/beside-files.ts";
 import type { Holder } from "../support/processes/credentials.ts";
 import type { GroupNode } from "../support/processes/kvnode-process.ts";
@@ -48,11 +51,10 @@ async function errorsOf(wire: Wire, line: string): Promise<(string | undefined)[
 }
 
 describe.if(hasReference())("at a follower, with tokens", () => {
-  let leader: GroupNode;
   let follower: GroupNode;
 
-  async function dialAs(holder: Holder, node = follower): Promise<Wire> {
-    const wire = dial(node);
+  async function dialAs(holder: Holder): Promise<Wire> {
+    const wire = dial(follower);
     expect(await wire.ask(`AUTH ${credentials.tokens[holder]}`)).toBe(OK);
     return wire;
   }
@@ -64,7 +66,7 @@ describe.if(hasReference())("at a follower, with tokens", () => {
   }
 
   beforeAll(async () => {
-    ({ leader, follower } = await nodes.pair({ ...credentials.access, MAX_VALUE_BYTES: "1MiB" }));
+    ({ follower } = await nodes.pair({ ...credentials.access, MAX_VALUE_BYTES: "1MiB" }));
     using redis = new Wire(await nodes.reference());
     using kvnode = await dialAs("admin");
     for (const [name, rules] of Object.entries(USERS)) {
@@ -102,6 +104,7 @@ describe.if(hasReference())("at a follower, with tokens", () => {
     ["admin", "OBJECT FREQ full", "kvnode uses LRU"],
     ["admin", ["FUNCTION", "LOAD", "#!lua name=b\nwhile true do end"], "The script took more"],
     ["admin", "CONFIG SET databases 3", "CONFIG SET changes only"],
+    ["admin", "CONFIG SET nosuch 3", "CONFIG SET changes only"],
     ["admin", "SELECT 2147483647", ""],
     ["admin", "SELECT 2147483648", ""],
     ["admin", "MOVE a -2147483649", ""],
@@ -126,16 +129,24 @@ describe.if(hasReference())("at a follower, with tokens", () => {
     expectSentence(await wire.ask(line), await redis.ask(line));
   });
 
-  // This test comes last, because it stops the follower.
-  test("too few replicas", async () => {
-    using wire = await dialAs("admin", leader);
-    follower.kill("SIGKILL");
-    const isAlone = async () => (await wire.ask("INFO")).includes("slaves:0");
-    await waitUntil(isAlone, { what: "the loss" });
-    await askRedis("admin", "CONFIG SET min-replicas-to-write 1");
-    const ofRedis = await askRedis("admin", "SET a 1");
-    expectSentence(await wire.ask("SET a 1"), ofRedis, "0 of 1 required followers");
+  test("a token that is revoked while its command runs", async () => {
+    using redis = new Wire(await nodes.reference());
+    const token = { name: "old", prefix: "", revoked: AbortSignal.abort() } as Token;
+    const reply = await Promise.try(checkScope, token, "a").catch(errorReply);
+    expectSentence(`${reply}`, await redis.ask("GET a"), "The token old was revoked;");
   });
+});
+
+test.if(hasReference())("with too few replicas", async () => {
+  const flags = ["--min-replicas-to-write", "1"];
+  await using reference = await start(directory(), flags, REFERENCES["Redis 7.4"]);
+  const { leader, follower } = await nodes.pair({ REPLICATION_TIMEOUT: "300ms" });
+  using wire = dial(leader);
+  using redis = new Wire(reference.port);
+  follower.kill("SIGKILL");
+  await waitUntil(async () => (await wire.ask("INFO")).includes("slaves:0"), { what: "the loss" });
+  const [reply, ofRedis] = await Promise.all([wire.ask("SET a 1"), redis.ask("SET a 1")]);
+  expectSentence(reply, ofRedis, "0 of 1 required followers");
 });
 
 test.if(hasReference())("under kvnode redis-server", async () => {
@@ -150,6 +161,8 @@ test.if(hasReference())("under kvnode redis-server", async () => {
   }
 
   await compareLast(["CONFIG SET daemonize yes"], "Set it when the node starts.");
+  await compareLast(["CONFIG SET databases 3"], "It would have no effect");
+  await compareLast(["CONFIG SET cluster-enabled yes"], "It is not supported");
   const fill = [["FUNCTION", "LOAD", LIBRARY], `SETRANGE large ${2 * MIB} x`];
   await compareLast([...fill, "BGREWRITEAOF", "BGSAVE"], "An AOF rewrite is in progress;");
   const advice = "The node leader has reached its maxmemory of 1MiB;";

@@ -1,6 +1,7 @@
 /** Reads the pairs of CONFIG SET with the parsers of the configuration file. */
 
 import { NotAllowed } from "../../config/setting.ts";
+import { IMMUTABLE } from "../../redis/resp/errors.ts";
 import { ALIASES, HARMLESS, HONORED, UNSAFE } from "./directives.ts";
 import { checkIgnored, WARNED } from "./ignored.ts";
 import type { Values } from "./read.ts";
@@ -28,16 +29,16 @@ export function readChange(directive: string, value: string): Changes | undefine
   const changeable = CHANGEABLE.find((each) => each === name);
   if (changeable !== undefined) return { [name]: HONORED[changeable]([value]) };
   if (name in HONORED) {
-    throw new NotAllowed("can't set immutable config. Set it when the node starts.");
+    throw new NotAllowed(`${IMMUTABLE}. Set it when the node starts.`);
   }
   const [unsafe, warned] = [UNSAFE[name], WARNED[name]];
   if (unsafe === undefined) checkIgnored(name, [value]);
   else if (!unsafe.unless?.test(value)) {
-    throw new NotAllowed(`it is not supported: ${unsafe.advice}`);
+    throw new NotAllowed(`${IMMUTABLE}. It is not supported: ${unsafe.advice}`);
   }
   // A start only warns, but a client does not see the log.
   if (warned !== undefined && !(warned.settable ?? warned.unless).test(value)) {
-    throw new NotAllowed(`it would have no effect, so ${warned.result}: ${warned.advice}`);
+    throw new NotAllowed(`${IMMUTABLE}. It would have no effect, so ${warned.result}: ${warned.advice}`);
   }
   return undefined;
 }

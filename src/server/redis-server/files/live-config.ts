@@ -4,6 +4,7 @@ import { roundBytes } from "#base/bytes.ts";
 import { moreProcessMemory } from "#base/terms.ts";
 import { dataLimitOf, limitFor } from "#core/replication/resources/memory.ts";
 import { NotAllowed } from "../../config/setting.ts";
+import { IMMUTABLE } from "../../redis/resp/errors.ts";
 import type { Configuration } from "../../redis/session/parts.ts";
 import { REDIS_CLIENTS_MAX } from "../../serving/commands.ts";
 import type { ExtensionParts } from "../../serving/extension.ts";
@@ -53,8 +54,7 @@ export class LiveConfig implements Configuration {
   #prepare(name: string, value: string): () => void {
     if (this.#parts.saves.hasJoinedGroup) {
       throw new NotAllowed(
-        "can't set immutable config. This node has joined a group, so set it on each member at " +
-          "its start.",
+        `${IMMUTABLE}. This node has joined a group, so set it on each member at its start.`
       );
     }
     const changes = readChange(name, value);

@@ -18,6 +18,7 @@ const CODES: Partial<Record<ErrorCode, string>> = {
 export const NO_KEY_ACCESS = "No permissions to access a key";
 export const NO_CHANNEL_ACCESS = "No permissions to access a channel";
 export const CROSS_SLOT = "CROSSSLOT Keys in request don't hash to the same slot";
+export const IMMUTABLE = "can't set immutable config";
 const TOO_LONG = "string exceeds maximum allowed size (proto-max-bulk-len)";
 
 /** TRYAGAIN has no sentence, because Redis's is about moving slots. */

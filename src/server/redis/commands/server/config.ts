@@ -13,7 +13,7 @@ import { transactionOf } from "#core/contracts/requests/transaction.ts";
 import { EVENT_FLAGS_KEY } from "#core/engine/key-events.ts";
 import type { View } from "#core/engine/view.ts";
 import { DATABASES } from "#core/entries/keys/databases.ts";
-import { syntaxError } from "../../resp/errors.ts";
+import { IMMUTABLE, syntaxError } from "../../resp/errors.ts";
 import type { Args } from "../../resp/parser.ts";
 import { bulk, fail, map, OK, type Reply } from "../../resp/reply.ts";
 import type { Client, Session } from "../../session/client.ts";
@@ -109,7 +109,7 @@ async function set(args: Args, client: Client): Promise<Reply> {
   const changed = [...wanted].filter(
     ([name, value]) => name !== NOTIFY && !isCurrent(name, value, settings.get(name)),
   );
-  const changes = changed.map(([name, value]) => prepare(name, value, configuration));
+  const changes = changed.map(([name, value]) => prepare(name, value, client));
   const letters = wanted.get(NOTIFY);
   // Only this change can still fail, so it comes first.
   if (letters !== undefined) await setEventFlags(letters, client);
@@ -129,24 +129,25 @@ function pairsOf(args: Args, configuration: Configuration | undefined): Map<stri
   for (let at = 2; at < args.length; at += 2) {
     const [written = "", value = ""] = [args[at], args[at + 1]];
     const name = written.toLowerCase();
-    if (configuration?.has(name) === false) {
-      fail(`Unknown option or number of arguments for CONFIG SET - '${written}'`);
-    }
+    if (configuration?.has(name) === false) fail(unknownOption(written));
     if (pairs.has(name)) refuse(written, "duplicate parameter");
     pairs.set(name, value);
   }
   return pairs;
 }
 
-function prepare(name: string, value: string, configuration: Configuration | undefined) {
-  if (configuration === undefined) {
-    refuse(
-      name,
-      `can't set immutable config. CONFIG SET changes only ${NOTIFY} here; set other ` +
-        "parameters when the node starts.",
-    );
+function prepare(name: string, value: string, client: Client) {
+  const configuration = client.server.configuration?.();
+  if (configuration !== undefined) {
+    return configuration.prepare(name, value, (reason) => refuse(name, reason));
   }
-  return configuration.prepare(name, value, (reason) => refuse(name, reason));
+  const advice = `CONFIG SET changes only ${NOTIFY} here; set other parameters when the node starts.`;
+  if (Object.hasOwn(settingsOf(client), name)) refuse(name, `${IMMUTABLE}. ${advice}`);
+  fail(`${unknownOption(name)}. ${advice}`);
+}
+
+function unknownOption(name: string): string {
+  return `Unknown option or number of arguments for CONFIG SET - '${name}'`;
 }
 
 function refuse(name: string, reason: string): never {
