@@ -38,7 +38,9 @@ export function readChange(directive: string, value: string): Changes | undefine
   }
   // A start only warns, but a client does not see the log.
   if (warned !== undefined && !(warned.settable ?? warned.unless).test(value)) {
-    throw new NotAllowed(`${IMMUTABLE}. It would have no effect, so ${warned.result}: ${warned.advice}`);
+    throw new NotAllowed(
+      `${IMMUTABLE}. It would have no effect, so ${warned.result}: ${warned.advice}`,
+    );
   }
   return undefined;
 }

@@ -54,7 +54,7 @@ export class LiveConfig implements Configuration {
   #prepare(name: string, value: string): () => void {
     if (this.#parts.saves.hasJoinedGroup) {
       throw new NotAllowed(
-        `${IMMUTABLE}. This node has joined a group, so set it on each member at its start.`
+        `${IMMUTABLE}. This node has joined a group, so set it on each member at its start.`,
       );
     }
     const changes = readChange(name, value);
