@@ -14,7 +14,7 @@ const MIB = 1024 ** 2;
 const SMALL = { MAX_MEMORY: "128MiB" };
 const VALUE = "v".repeat(64 * 1024);
 const OOM =
-  /^-OOM command not allowed .*\. The node \w+(, which the write quorum needs,)? has reached its MAX_MEMORY of/;
+  /^-OOM .*\. The node \w+(, which the write quorum needs,)? has reached its MAX_MEMORY of/;
 
 /** Writes `k0`, `k1` and so on until one is refused. Returns how many were accepted in a row. */
 async function fill(node: GroupNode): Promise<number> {

@@ -32,7 +32,7 @@ function expectSentence(reply: string | undefined, ofRedis: string | undefined, 
   else expect(reply).toStartWith(`${ofRedis?.split(/\. |\.?\r\n/)[0]}. ${advice}`);
 }
 
-/** The first error of a command by itself, in a pipeline, in MULTI, in scripts and in a function. */
+/** The first error of a command by itself, in a pipeline, in MULTI, and in scripts. */
 async function errorsOf(wire: Wire, line: string): Promise<(string | undefined)[]> {
   const words = line.split(" ");
   const ways: Line[][] = [

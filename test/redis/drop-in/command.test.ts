@@ -239,8 +239,8 @@ test.if(OTHER_IP !== undefined)("protected mode refuses other hosts on every por
   const env = { KVNODE_PORT: `${http}`, KVNODE_PROTECTED_MODE: "no" };
   const node = await start("--protected-mode yes --save ''", { env });
   expect(await sendAsOtherHost(node.port, "")).toStartWith(
-    "-DENIED Redis is running in protected mode because protected mode is enabled and no password " +
-      "is set for the default user. Only clients on its own host",
+    "-DENIED Redis is running in protected mode because protected mode is enabled and no " +
+      "password is set for the default user. Only clients on its own host",
   );
   for (const path of ["/kv/a", "/peer"]) {
     const request = `GET ${path} HTTP/1.1\r\nHost: node\r\nConnection: close\r\n\r\n`;
