@@ -81,6 +81,11 @@ function textOf({ code, message, details }: KvError): string {
   return sentence === undefined ? message : `${sentence}. ${message}`;
 }
 
+/** `command` is written as for `wrongArity`. */
+export function mayNotRun(user: string, command: string): string {
+  return `User ${user} has no permissions to run the '${command}' command`;
+}
+
 export function syntaxError(): ReplyError {
   return new ReplyError("ERR syntax error");
 }

@@ -21,9 +21,8 @@ import {
 } from "../../resp/reply.ts";
 import type { Client, Command, NodeSession, Plan } from "../../session/client.ts";
 import { auditOf } from "../keys/flush.ts";
-import { checkSharedWrite } from "../table/permissions.ts";
 import { atNode, inGroup } from "../toolkit/shapes.ts";
-import { kill, scriptPlan } from "./scripts.ts";
+import { checkSharedWrite, kill, scriptPlan } from "./scripts.ts";
 
 /** A call names its function in the place of a script's SHA-1, after one of these marks. */
 export const CALL_MARKS = { any: "+", readOnly: "=" } as const;

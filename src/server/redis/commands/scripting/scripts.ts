@@ -1,10 +1,12 @@
 /** EVAL and SCRIPT. A script runs at the leader (../interpreter). */
 
 import { checkJoined } from "#core/contracts/interfaces/peers.ts";
-import type { CalledScript } from "#core/contracts/requests/operations.ts";
+import type { CalledScript, Grant } from "#core/contracts/requests/operations.ts";
+import { beyondPrefix, isConfined } from "../../../security/scope.ts";
 import type { Script } from "../../lua/run.ts";
 import { hasFlag } from "../../lua/shebang.ts";
 import { prefixOf, SHARD_MARK } from "../../pubsub/channels.ts";
+import { mayNotRun, RefusalWithSentence } from "../../resp/errors.ts";
 import type { Args } from "../../resp/parser.ts";
 import {
   array,
@@ -19,7 +21,6 @@ import {
 import { isCompileError, scriptOf } from "../../scripts/cache.ts";
 import type { Client, NodeSession, Plan } from "../../session/client.ts";
 import type { Found } from "../../session/keyspace.ts";
-import { checkSharedWrite } from "../table/permissions.ts";
 import { toInteger, toKey } from "../toolkit/arguments.ts";
 import { callBy } from "../toolkit/plans.ts";
 import { atNode, inGroup } from "../toolkit/shapes.ts";
@@ -211,6 +212,13 @@ async function flush(args: Args, { server, token }: Client): Promise<Reply> {
   }
   await server.scripts.cache.flush();
   return OK;
+}
+
+/** Throws unless the token may run a subcommand that changes what all tokens share. */
+export function checkSharedWrite([parent, subcommand]: Args, token: Grant | undefined): void {
+  if (token === undefined || !isConfined(token)) return;
+  const name = `${parent}|${subcommand}`.toLowerCase();
+  throw new RefusalWithSentence(mayNotRun(token.name, name), beyondPrefix(token));
 }
 
 /** A node answers no command while a script runs, and stops the script by itself. */

@@ -141,7 +141,7 @@ function prepare(name: string, value: string, client: Client) {
   if (configuration !== undefined) {
     return configuration.prepare(name, value, (reason) => refuse(name, reason));
   }
-  const advice = `CONFIG SET changes only ${NOTIFY} here; set others when the node starts.`;
+  const advice = `CONFIG SET changes only ${NOTIFY} here; set the others when the node starts.`;
   if (Object.hasOwn(settingsOf(client), name)) refuse(name, `${IMMUTABLE}. ${advice}`);
   fail(`${unknownOption(name)}. ${advice}`);
 }

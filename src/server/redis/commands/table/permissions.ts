@@ -2,10 +2,15 @@
 
 import { compileGlob } from "#base/glob.ts";
 import type { Acl, Grant } from "#core/contracts/requests/operations.ts";
-import { beyondPrefix, beyondRole, isConfined } from "../../../security/scope.ts";
+import { beyondPrefix, beyondRole } from "../../../security/scope.ts";
 import { includesRole } from "../../../security/tokens-file.ts";
 import { prefixOf } from "../../pubsub/channels.ts";
-import { NO_CHANNEL_ACCESS, NO_KEY_ACCESS, RefusalWithSentence } from "../../resp/errors.ts";
+import {
+  mayNotRun,
+  NO_CHANNEL_ACCESS,
+  NO_KEY_ACCESS,
+  RefusalWithSentence,
+} from "../../resp/errors.ts";
 import type { Args } from "../../resp/parser.ts";
 import type { NamedCommand, NodeCommand } from "../../session/client.ts";
 import { categoriesOf, keyArguments } from "./command.ts";
@@ -25,7 +30,7 @@ export function denialOf(user: Grant, command: NamedCommand, args: Args): string
   if (acl === undefined) return undefined;
   const verdict = verdictOf(acl.commands, command);
   if (verdict !== true && !verdict.includes(args[1]?.toLowerCase() ?? "")) {
-    return mayNotRun(user, nameOf(command));
+    return mayNotRun(user.name, nameOf(command));
   }
   if (!acl.hasKeys || user.prefix !== "") {
     const prefix = prefixOf(user);
@@ -42,22 +47,11 @@ export function checkCommand(token: Grant, command: NamedCommand): void {
   const { needs } = command;
   if (needs === "nothing") return;
   if (!includesRole(token.role, needs)) {
-    throw new RefusalWithSentence(mayNotRun(token, nameOf(command)), beyondRole(token, needs));
+    throw new RefusalWithSentence(mayNotRun(token.name, nameOf(command)), beyondRole(token, needs));
   }
   if (needs === "admin" && token.prefix !== "") {
-    throw new RefusalWithSentence(mayNotRun(token, nameOf(command)), beyondPrefix(token));
+    throw new RefusalWithSentence(mayNotRun(token.name, nameOf(command)), beyondPrefix(token));
   }
-}
-
-/** Throws unless the token may run a subcommand that changes what all tokens share. */
-export function checkSharedWrite([parent, subcommand]: Args, token: Grant | undefined): void {
-  if (token === undefined || !isConfined(token)) return;
-  const name = `${parent}|${subcommand}`.toLowerCase();
-  throw new RefusalWithSentence(mayNotRun(token, name), beyondPrefix(token));
-}
-
-function mayNotRun(user: Grant, command: string): string {
-  return `User ${user.name} has no permissions to run the '${command}' command`;
 }
 
 export function verdictOf(rules: string, command: NamedCommand): Verdict {
