@@ -182,6 +182,7 @@ export const EXTENDED = [
   "test/upgrade/older-nodes.test.ts",
   "test/upgrade/redis-server.test.ts",
   "test/upgrade/rolling.test.ts",
+  "test/upgrade/scans.test.ts",
   "test/upgrade/stored-data.test.ts",
 ];
 

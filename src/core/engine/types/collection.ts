@@ -326,9 +326,10 @@ export class Collection {
 
   /**
    * The members from this slot on, about `count` of them. A member that exists throughout a scan is
-   * on one of its pages. Not for lists and streams.
+   * on one of its pages. `startOf` rounds a slot down to one at which a page may start. Not for
+   * lists and streams.
    */
-  scan(cursor: number, count: number): MemberPage {
+  scan(cursor: number, count: number, startOf = (slot: number) => slot): MemberPage {
     if (this.#id === "") return { members: [], cursor: 0 };
     const prefix = prefixOf(this.#id);
     const first = prefix + toDigits(cursor, SLOT_LENGTH);
@@ -345,8 +346,8 @@ export class Collection {
     let [last, next] = [-1, 0];
     for (const key of ahead) {
       const slot = slotOf(key);
-      if (keys.length >= count && slot !== last) {
-        next = slot;
+      if (keys.length >= count && startOf(slot) > last) {
+        next = startOf(slot);
         break;
       }
       keys.push(key);

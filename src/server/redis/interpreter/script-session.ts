@@ -18,7 +18,6 @@ import { errorReply, failsOneCommand } from "../resp/errors.ts";
 import type { Args } from "../resp/parser.ts";
 import { fail, type Protocol, type Reply, toBytes } from "../resp/reply.ts";
 import type { InScript, NamedCommand, NodeSession } from "../session/client.ts";
-import { invalidCursor } from "../session/cursors.ts";
 import { takeAllowanceMs } from "./allowance.ts";
 
 /** What delivering a message will cost. It counts toward the time budget. */
@@ -131,7 +130,7 @@ export class ScriptSession implements InScript, ScriptHost {
         .askOthers(cursor, prefix, CURSOR_ANSWER_MS)
         .then((key) => void answers.set(cursor, key));
     }
-    return answers.get(cursor) ?? invalidCursor();
+    return answers.get(cursor) ?? cursors.refuse(cursor);
   }
 
   extend(lateMs: number): number {

@@ -5,11 +5,11 @@
  * its own, so that one application's scans can't evict the cursors of another. Behind a load
  * balancer, a pool's connections go to different nodes, so a node asks the others for a cursor too.
  */
-import { randomInt } from "node:crypto";
 import { TEXT_KEY_BYTES_MAX } from "#base/binary-keys.ts";
 import { fromByteString, toByteString } from "#base/utf8.ts";
 import type { Peers } from "#core/contracts/interfaces/peers.ts";
 import { fail } from "../resp/reply.ts";
+import { groupCursor, mayBeCut, ShortCursors } from "./cursor-numbers.ts";
 
 const CURSORS_MAX = 16_384;
 /** A client repeats a page if it has lost the reply, so the latest used cursors stay. */
@@ -25,20 +25,22 @@ export class Cursors {
   /** Those that a scan has continued from. They go first, or a fast scan would end a slow one. */
   readonly #used = new Map<string, Set<number>>();
   readonly #peers: Peers | undefined;
+  readonly #short: ShortCursors;
 
-  constructor(peers?: Peers) {
+  constructor(peers?: Peers, short = new ShortCursors()) {
     this.#peers = peers;
+    this.#short = short;
     peers?.serve("cursor", ([cursor, prefix = ""]) => {
       const key = this.#use(Number(cursor), fromByteString(prefix) ?? prefix);
       return key === undefined ? undefined : [toByteString(JSON.stringify(key))];
     });
   }
 
-  /** Creates a cursor. It is random, so that no other node or run has the same. */
+  /** Creates a cursor. Whatever its length, it stays valid if the node gains or loses peers. */
   after(key: string, prefix = ""): number {
-    // Lua and cjson print only 14 digits of a number.
-    const cursor = randomInt(1, 10 ** 14);
-    const keys = this.#keys.getOrInsert(prefix, new Map()).set(cursor, key);
+    const keys = this.#keys.getOrInsert(prefix, new Map());
+    const cursor = this.#hasPeers ? groupCursor() : this.#short.next(keys);
+    keys.set(cursor, key);
     const used = this.#used.get(prefix);
     const drop = (old = 0) => keys.delete(old) && used?.delete(old);
     if (keys.size > CURSORS_MAX) {
@@ -54,7 +56,7 @@ export class Cursors {
   /** Returns null for cursor 0, the start of a scan. */
   keyOf(cursor: number, prefix = ""): string | null {
     const key = cursor === 0 ? null : this.#use(cursor, prefix);
-    return key === undefined ? invalidCursor() : key;
+    return key === undefined ? this.refuse(cursor) : key;
   }
 
   /** Whether no other node needs to be asked. */
@@ -65,7 +67,7 @@ export class Cursors {
   /** Like `keyOf`, also for the cursor of another node. */
   async find(cursor: number, prefix = ""): Promise<string | null> {
     if (this.knows(cursor, prefix)) return this.keyOf(cursor, prefix);
-    return (await this.askOthers(cursor, prefix)) ?? invalidCursor();
+    return (await this.askOthers(cursor, prefix)) ?? this.refuse(cursor);
   }
 
   async askOthers(cursor: number, prefix = "", timeoutMs?: number): Promise<string | undefined> {
@@ -81,13 +83,24 @@ export class Cursors {
     return key === undefined ? undefined : JSON.parse(fromByteString(key) ?? "");
   }
 
+  /** Fails a command whose cursor no node knows. */
+  refuse(cursor: number): never {
+    if (this.#hasPeers && mayBeCut(cursor)) {
+      fail(
+        "invalid cursor: it may have been cut to 32 bits; " +
+          "keep cursors in a string or a 64-bit integer, and start again at 0",
+      );
+    }
+    fail("invalid cursor: it has expired, or its node is gone; start again at 0");
+  }
+
+  get #hasPeers(): boolean {
+    return (this.#peers?.count ?? 0) > 0;
+  }
+
   #use(cursor: number, prefix: string): string | undefined {
     const key = this.#keys.get(prefix)?.get(cursor);
     if (key !== undefined) this.#used.getOrInsert(prefix, new Set()).add(cursor);
     return key;
   }
-}
-
-export function invalidCursor(): never {
-  fail("invalid cursor: it has expired, or its node is gone; start again at 0");
 }

@@ -3,20 +3,18 @@
 import { hasScores } from "#base/collection-types.ts";
 import { compileGlob } from "#base/glob.ts";
 import type { EventType } from "#core/engine/key-events.ts";
-import type { Collection, MemberPage } from "#core/engine/types/collection.ts";
-import { allOf, SORTED_NAMES_MAX } from "#core/engine/types/member-order.ts";
+import type { Collection } from "#core/engine/types/collection.ts";
+import { allOf } from "#core/engine/types/member-order.ts";
 import type { View } from "#core/engine/view.ts";
 import { MEMBERS_READ_MAX, tooMany } from "#core/engine/work.ts";
-import { type CollectionMember, SLOTS } from "#core/entries/collections/member-entry.ts";
+import type { CollectionMember } from "#core/entries/collections/member-entry.ts";
 import type { Args } from "../../resp/parser.ts";
 import { bulks, echoed, integer, joined, nil, type Reply } from "../../resp/reply.ts";
 import type { Command, Session } from "../../session/client.ts";
 import { scanOptionsOf, toCursor } from "../keys/scan.ts";
-import { compactEncodingOf } from "../toolkit/compact-encoding.ts";
 import { changes } from "../toolkit/events.ts";
 import { reads, writes } from "../toolkit/shapes.ts";
-
-const PAGE_SIZE_MAX = 25_000;
+import { pageAtCursor } from "./member-cursors.ts";
 
 /** Opens the collection that an argument names. Throws if the key has another type. */
 export type Open<C extends Collection> = (
@@ -55,35 +53,13 @@ export function scanning(
     const collection = open(key, session, view);
     const of = collection.type === "hash" ? "fields" : "members";
     const { pattern, limit, values } = scanOptionsOf(collection.exists ? words : [], of);
-    const page = stampedPageOf(collection, cursor, Math.min(limit, PAGE_SIZE_MAX));
+    const page = pageAtCursor(collection, cursor, limit);
     const matches = pattern === "*" ? undefined : compileGlob(pattern);
     const items = page.members.flatMap((one) =>
       matches?.(one.name) === false ? [] : values ? itemsOf(one) : one.name,
     );
     return joined(["*2\r\n", echoed(String(page.cursor)), listOf(items)]);
   });
-}
-
-/**
- * A collection that is rewritten gets a new ID, and its members new slots. So a cursor has a stamp
- * of the ID above its slot. If that is outdated, the scan starts over, now without a stamp so that
- * it is certain to end.
- */
-function stampedPageOf(collection: Collection, cursor: number, count: number): MemberPage {
-  const stamp = SLOTS * (1 + (Bun.hash.crc32(collection.id) % 2 ** 20));
-  const slot = cursor % SLOTS;
-  if (cursor > 0 && cursor < SLOTS) return pageOf(collection, slot, count);
-  if (cursor > 0 && cursor - slot !== stamp) return pageOf(collection, 0, PAGE_SIZE_MAX);
-  const page = pageOf(collection, slot, count);
-  return { ...page, cursor: page.cursor === 0 ? 0 : stamp + page.cursor };
-}
-
-/** Redis returns a compact collection in one page, and libraries rely on that. */
-function pageOf(collection: Collection, cursor: number, count: number): MemberPage {
-  const isOnePage =
-    (cursor === 0 && collection.size <= Math.min(count, SORTED_NAMES_MAX)) ||
-    compactEncodingOf(collection) !== undefined;
-  return isOnePage ? { members: allOf(collection), cursor: 0 } : collection.scan(cursor, count);
 }
 
 export function nameOf({ name }: CollectionMember): string {

@@ -1,0 +1,61 @@
+/**
+ * The cursors of HSCAN, SSCAN and ZSCAN. A cursor names the slot at which the next page starts. A
+ * collection that is rewritten gets a new ID, and its members new slots, so a cursor also has a
+ * *stamp* of the ID. If the stamp is outdated, the scan starts over, now without a stamp so that it
+ * is certain to end.
+ *
+ * | bits | content |
+ * |---|---|
+ * | 32 and above | most of the stamp |
+ * | 31 | 0, because some clients keep a cursor in an `int`, and stop unless it is positive |
+ * | 30 | 1 if the cursor has a stamp |
+ * | 0 to 29 | the slot, whose lowest bits are the rest of the stamp |
+ */
+
+import type { Collection, MemberPage } from "#core/engine/types/collection.ts";
+import { allOf, SORTED_NAMES_MAX } from "#core/engine/types/member-order.ts";
+import { SLOTS } from "#core/entries/collections/member-entry.ts";
+import { compactEncodingOf } from "../toolkit/compact-encoding.ts";
+
+const PAGE_SIZE_MAX = 25_000;
+/**
+ * Pages start only at every so many slots, at an offset that depends on the ID. So a cursor that
+ * was cut to 32 bits still reveals a rewrite. A page grows by about one member for each million
+ * that the collection has.
+ */
+const SLOT_STEP = 2 ** 10;
+
+/** Returns about `count` members from this cursor on, and the next cursor. */
+export function pageAtCursor(collection: Collection, cursor: number, count: number): MemberPage {
+  const limit = Math.min(count, PAGE_SIZE_MAX);
+  const slot = cursor % SLOTS;
+  const given = cursor - slot;
+  if (cursor > 0 && given === 0) return pageOf(collection, slot, limit);
+
+  const checksum = Bun.hash.crc32(collection.id);
+  // Release 0.9 uses all bits from 30 on for its stamp, and starts pages at any slot.
+  const formerStamp = SLOTS * (1 + (checksum % 2 ** 20));
+  const stamp = formerStamp - (formerStamp % 2 ** 32) + SLOTS;
+  const offset = (checksum >>> 20) % SLOT_STEP;
+  const startOf = (at: number) => at - ((at + offset) % SLOT_STEP);
+  const isCurrent = (given === stamp || given === SLOTS) && startOf(slot) === slot;
+  if (cursor > 0 && !isCurrent && given !== formerStamp) {
+    return pageOf(collection, 0, PAGE_SIZE_MAX);
+  }
+  const page = pageOf(collection, slot, limit, startOf);
+  return { ...page, cursor: page.cursor === 0 ? 0 : stamp + page.cursor };
+}
+
+/** Redis returns a compact collection in one page, and libraries rely on that. */
+function pageOf(
+  collection: Collection,
+  slot: number,
+  count: number,
+  startOf?: (slot: number) => number,
+): MemberPage {
+  const isOnePage =
+    (slot === 0 && collection.size <= Math.min(count, SORTED_NAMES_MAX)) ||
+    compactEncodingOf(collection) !== undefined;
+  if (isOnePage) return { members: allOf(collection), cursor: 0 };
+  return collection.scan(slot, count, startOf);
+}
