@@ -5,15 +5,17 @@
  * npm, or only Bun.
  */
 import { readdirSync, statSync } from "node:fs";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { runAudit } from "./audit.mjs";
 import { namesFiles } from "./bun-test-arguments.mjs";
 import { runChecks } from "./checks.mjs";
+import { updateDurations } from "./durations.mjs";
 import { BUN, installMissing } from "./install.mjs";
+import { shardOf } from "./shards.mjs";
 import { runInForeground, secondsSince } from "./steps.mjs";
 import { chooseSeed, PREPARED, printTotals, runInParallel, runTests } from "./tests.mjs";
-import { filesOf, filesWithLinks, longFiles } from "./tiers.mjs";
+import { filesOf, filesWithLinks } from "./tiers.mjs";
 
 const EXECUTABLE = join("dist", "kvnode");
 const BUILD_INPUTS = ["src", "scripts", "package.json", "package-lock.json"];
@@ -33,6 +35,11 @@ const TASKS = {
   "test:all": (args) => test("all", args),
   "test:long": (args) => test("long", args),
   "test:lag": testWithLag,
+  async "test:durations"(reports) {
+    // npm runs scripts in the project's root, and passes the user's directory in INIT_CWD.
+    updateDurations(reports.map((report) => resolve(process.env.INIT_CWD ?? ".", report)));
+    return 0;
+  },
   "bun-test": testForBun,
   async check() {
     return printTotals([await runChecks()]);
@@ -78,7 +85,8 @@ async function runAfterBuild(args) {
 }
 
 /**
- * Runs the checks and the tests of a tier, or only the tests that `args` select.
+ * Runs the checks and the tests of a tier, or only the tests that `args` select. `TEST_SHARD`
+ * selects a part of `all` or `long`.
  *
  * @param {"quick" | "all" | "long"} name
  * @param {string[]} args for `bun test`
@@ -88,10 +96,12 @@ async function test(name, args) {
   // Process tests run the executable, which starts three times faster than the sources.
   const env = { KVNODE_BINARY: EXECUTABLE, TEST_TIER: name };
   if (args.length > 0) return printTotals([await runTests({ name: "selected", args, env })]);
-  if (name === "long") {
-    return printTotals([await runTests({ name, files: longFiles(process.env.TEST_SHARD), env })]);
-  }
-  const files = name === "quick" ? filesOf("quick") : filesOf("quick", "slow");
+  const { files, hasChecks } =
+    name === "quick"
+      ? { files: filesOf("quick"), hasChecks: true }
+      : shardOf(name, process.env.TEST_SHARD);
+  if (name === "long") return printTotals([await runTests({ name, files, env })]);
+  if (!hasChecks) return printTotals([await runInParallel({ name, files, env })]);
   const audit = runAudit();
   const checks = runChecks({ yields: true, includesSlow: name === "all" });
   const tests = await runInParallel({ name, files, env });
@@ -124,7 +134,7 @@ async function testForBun(args) {
   });
   console.log(`Left out, and how to run it:
   bun run check         types, lint and import rules
-  bun run test:all      ${filesOf("slow").length} slow files and more cases (up to 30 minutes)
+  bun run test:all      ${filesOf("slow").length} slow files and more cases
   bun run test:long     ${filesOf("long").length} long files (several hours)
   bun run test:compose  the containers (needs Docker)`);
   return printTotals([tests]);

@@ -3,9 +3,9 @@ import { randomInt } from "node:crypto";
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
+import { expectedSecondsOf, reportedSecondsOf } from "./durations.mjs";
 import { BUN } from "./install.mjs";
 import { runInForeground, stepLine } from "./steps.mjs";
-import { expectedSecondsOf } from "./tiers.mjs";
 
 /** Tests spend time waiting, so workers outnumber cores. Those of real processes wait longest. */
 const EXTRA_WORKERS = { quick: 1, slow: 2 };
@@ -13,6 +13,11 @@ const WORKERS_MAX = 8;
 const REPORTS = join("dist", "reports");
 const SLOWEST_SHOWN = 10;
 const EXIT_INTERRUPTED = 130;
+/**
+ * In a run with the rehearsal, the upgrade tests claim at most this duration, so that they start
+ * later. Beside it, the steady loads of both would last twice as long, and cost twice the CPU time.
+ */
+const UPGRADE_SECONDS_MAX = 35;
 
 /** Tells bun-test.mjs that a task has started this run, so that it is not handed over again. */
 export const PREPARED = { TEST_PREPARED: "1" };
@@ -79,13 +84,19 @@ export function runInParallel(run) {
 }
 
 /**
- * Writes the file from which Bun learns what to start first, and returns its path.
+ * Writes the file from which Bun learns what to start first, and returns its path. A long file that
+ * started last would keep the run waiting while the other workers are idle.
  *
  * @param {string[]} files
  */
 function writeTimings(files) {
   const path = join("dist", "timings.json");
-  const timings = files.map((file) => [file, 1000 * expectedSecondsOf(file)]);
+  const hasRehearsal = files.includes("test/rehearsal/rehearsal.test.ts");
+  const timings = expectedSecondsOf(files, "all").map(({ file, seconds }) => {
+    const isDelayed = hasRehearsal && file.startsWith("test/upgrade/");
+    const claimed = isDelayed ? Math.min(seconds, UPGRADE_SECONDS_MAX) : seconds;
+    return [file, Math.round(1000 * claimed)];
+  });
   mkdirSync("dist", { recursive: true });
   writeFileSync(path, JSON.stringify({ version: 1, files: Object.fromEntries(timings) }));
   return path;
@@ -141,13 +152,11 @@ function failuresOf(text, files) {
 
 /** @param {string} text a JUnit report */
 function printSlowestFiles(text) {
-  const files = [...text.matchAll(/^ {2}<testsuite name="([^"]+)".* time="([\d.]+)"/gm)]
-    .map(([, name, seconds]) => ({ name, seconds: Number(seconds) }))
-    .sort((one, other) => other.seconds - one.seconds);
+  const files = reportedSecondsOf(text).sort((one, other) => other.seconds - one.seconds);
   if (files.length <= SLOWEST_SHOWN) return;
   console.log("Slowest files:");
-  for (const { name, seconds } of files.slice(0, SLOWEST_SHOWN)) {
-    console.log(`${seconds.toFixed(1).padStart(7)} s  ${name}`);
+  for (const { file, seconds } of files.slice(0, SLOWEST_SHOWN)) {
+    console.log(`${seconds.toFixed(1).padStart(7)} s  ${file}`);
   }
 }
 

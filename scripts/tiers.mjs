@@ -186,40 +186,6 @@ export const EXTENDED = [
   "test/upgrade/stored-data.test.ts",
 ];
 
-/**
- * Roughly how long a file takes, in seconds. The first matching entry decides. Long files start
- * first, because one that started last would keep the run waiting while the other workers are idle.
- */
-export const DURATIONS = {
-  // These start after the simulations. Beside the rehearsal, the steady loads of both would last
-  // twice as long, and so cost twice the CPU time.
-  "upgrade/": 35,
-  "model/": 60,
-  "process/torture/torture.test.ts": 130,
-  "simulation/schedules/": 100,
-  "simulation/seeds.test.ts": 100,
-  "process/follow/faults.test.ts": 90,
-  "process/torture/overload/": 50,
-  "redis/collections/transfer.test.ts": 60,
-  "redis/overload.test.ts": 60,
-  "libraries/": 90,
-  "rehearsal/": 240,
-  "simulation/": 40,
-  "browser/": 30,
-  "process/": 25,
-  "grade/": 20,
-  "redis/": 20,
-  "playground/": 10,
-  "security/": 10,
-  "smoke/": 10,
-  "unit/": 1,
-};
-
-/** @param {string} file */
-export function expectedSecondsOf(file) {
-  return Object.entries(DURATIONS).find(([entry]) => file.startsWith(`test/${entry}`))?.[1] ?? 3;
-}
-
 /** The helper through which tests start real nodes. */
 const NODE_STARTER = "test/support/processes/kvnode-process.ts";
 /** The helper that gives real links to the nodes in a test's own process. */
@@ -231,16 +197,9 @@ export function filesWithLinks() {
   return files.filter((file) => reaches(file, NODE_STARTER) || reaches(file, NODE_SERVER));
 }
 
-/**
- * The files of `npm run test:long`.
- *
- * @param {string} [shard] such as `2/4`, for the second of four machines that share the files
- */
-export function longFiles(shard = "1/1") {
-  const [, own = 0, count = 0] = /^(\d+)\/(\d+)$/.exec(shard)?.map(Number) ?? [];
-  const files = [...filesOf("long"), ...EXTENDED].filter((_, at) => at % count === own - 1);
-  if (files.length > 0) return files;
-  throw new Error(`TEST_SHARD=${shard} selects no files; use a value such as 2/4.`);
+/** The files of `npm run test:long`. */
+export function longFiles() {
+  return [...filesOf("long"), ...EXTENDED];
 }
 
 /** @param {Tier[]} tiers */
@@ -254,7 +213,7 @@ export function filesOf(...tiers) {
  * @param {string} file
  * @returns {Tier}
  */
-function tierOf(file) {
+export function tierOf(file) {
   const [best] = Object.entries(LISTED)
     .flatMap(([tier, entries]) => entries.map((entry) => ({ tier, entry })))
     .filter(({ entry }) => file.startsWith(`test/${entry}`))

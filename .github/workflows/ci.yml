@@ -1,6 +1,6 @@
-# A push or pull request runs test:all. The nightly run adds the long and the Compose tests, the
-# tests with a lagging follower, the simulator and the model, with random seeds. A manual run and a
-# release add them too.
+# A push or pull request runs test:all, in three shards. The nightly run adds the long and the
+# Compose tests, the tests with a lagging follower, the simulator and the model, with random seeds.
+# A manual run and a release add them too.
 name: ci
 on:
   push:
@@ -27,7 +27,10 @@ jobs:
       fail-fast: false
       matrix:
         run:
-          - { script: "test:all", minutes: 60 }
+          # The first shard also runs the static checks and the audit.
+          - { script: "test:all", minutes: 60, shard: 1/3 }
+          - { script: "test:all", minutes: 60, shard: 2/3 }
+          - { script: "test:all", minutes: 60, shard: 3/3 }
           - { script: "test:lag", minutes: 180 }
           # The long tier takes several hours, and GitHub ends a job after six.
           - { script: "test:long", minutes: 360, shard: 1/4 }

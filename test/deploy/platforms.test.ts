@@ -1,10 +1,14 @@
 /** What the workflows and the manifests promise, as far as their text shows it. */
-import { expect, test } from "bun:test";
+import { describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { hasLinux } from "../support/runner/needs.ts";
 
-const read = (path: string) => readFileSync(join(import.meta.dir, "../..", path), "utf8");
+const ROOT = join(import.meta.dir, "../..");
+const { shardOf } = await import(join(ROOT, "scripts/shards.mjs"));
+const { filesOf, longFiles } = await import(join(ROOT, "scripts/tiers.mjs"));
+
+const read = (path: string) => readFileSync(join(ROOT, path), "utf8");
 
 interface Job {
   readonly needs: string;
@@ -12,7 +16,7 @@ interface Job {
   readonly strategy: {
     readonly matrix: {
       readonly include: readonly { file: string }[];
-      readonly run: readonly { shard?: string }[];
+      readonly run: readonly { script: string; shard?: string }[];
     };
   };
 }
@@ -53,12 +57,40 @@ test.if(hasLinux("Bash 4")).each([
   expect(calls).toEndWith(`--prerelease=${expected.prerelease} --latest=${expected.latest}\n`);
 });
 
-test("CI runs each file of the long tier once, and those that need Docker beside it", async () => {
-  const { longFiles } = await import(join(import.meta.dir, "../../scripts/tiers.mjs"));
-  const { linux, compose } = jobsOf<"linux" | "compose">("ci");
-  const shards = linux.strategy.matrix.run.flatMap(({ shard }) => shard ?? []);
-  const files: string[] = shards.flatMap((shard) => longFiles(shard));
-  expect(files.toSorted()).toEqual(longFiles().toSorted());
+interface Shard {
+  readonly files: readonly string[];
+  readonly hasChecks: boolean;
+  readonly seconds: number;
+}
+
+describe.each([
+  { suite: "all", count: 3, files: filesOf("quick", "slow"), withChecks: 1 },
+  { suite: "long", count: 4, files: longFiles(), withChecks: 0 },
+])("CI's shards of test:$suite", ({ suite, count, files, withChecks }) => {
+  const { run } = jobsOf<"linux">("ci").linux.strategy.matrix;
+  const jobs = run.filter(({ script }) => script === `test:${suite}`);
+  const shards: Shard[] = jobs.map(({ shard }) => shardOf(suite, shard));
+
+  test("together run each file once, and the suite's checks once", () => {
+    expect(shards).toHaveLength(count);
+    expect(shards.flatMap((shard) => shard.files).toSorted()).toEqual(files.toSorted());
+    expect(shards.filter(({ hasChecks }) => hasChecks)).toHaveLength(withChecks);
+  });
+
+  test("are balanced", () => {
+    const seconds = shards.map((shard) => shard.seconds);
+    expect(Math.max(...seconds)).toBeLessThan(1.1 * Math.min(...seconds));
+  });
+
+  test.each([undefined, ""])("are one whole run if TEST_SHARD is %p", (name) => {
+    const whole = { files: files.toSorted(), hasChecks: withChecks > 0 };
+    expect(shardOf(suite, name)).toMatchObject(whole);
+  });
+});
+
+test("CI runs the files of the long tier that need Docker in a job that has it", () => {
+  const { compose } = jobsOf<"compose">("ci");
+  const files: string[] = longFiles();
   const besideDocker = compose.steps.flatMap(({ run }) => run?.match(/test\/\S+/g) ?? []);
   expect(besideDocker).toEqual(files.filter((file) => read(file).includes('has("docker"')));
 });

@@ -70,6 +70,21 @@ test.each([
   expect(second).toMatchObject({ code: 1, stdout: expect.stringContaining(output) });
 });
 
+test("a later shard of test:all runs its files without the checks", async () => {
+  const project = newProject({
+    ".env": "TEST_SHARD=2/2",
+    "test/unit/bad.test.ts": FAILS,
+    "test/unit/long.test.ts": testFile("is long"),
+    "scripts/durations.json": JSON.stringify({
+      all: { "test/unit/long.test.ts": 9_000, "test/unit/bad.test.ts": 5_000 },
+    }),
+  });
+  // The other three files together are shorter than the long one, so they join the checks.
+  const { code, stdout } = await bun(project, "scripts/task.mjs", "test:all").finished;
+  expect(code).toBe(0);
+  expect(stdout).toEndWith("\n1 passed, 0 failed\n");
+});
+
 test("SIGINT ends the run and its workers, and reports no failures", async () => {
   const hangs = 'await Bun.write("pid", String(process.pid)); await Bun.sleep(120_000);';
   const project = newProject({ "test/unit/hangs.test.ts": testFile("hangs", hangs) });
