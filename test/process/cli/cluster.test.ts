@@ -1,5 +1,7 @@
 /** `kvnode cluster` and the processes that it starts. */
 import { describe, expect, test } from "bun:test";
+import { readdirSync, rmSync } from "node:fs";
+import { join } from "node:path";
 import { expectExit, REFUSED } from "../../support/checks/expect-outcome.ts";
 import { untilStatus } from "../../support/http/until-answer.ts";
 import { freePort, freePorts } from "../../support/processes/free-port.ts";
@@ -19,12 +21,17 @@ import { startAlone } from "../../support/processes/long-command.ts";
 import { temporaryDirectories } from "../../support/runner/temporary-directory.ts";
 import { waitUntil } from "../../support/runner/wait-until.ts";
 
+/** The flags for the smallest cluster of each kind. */
+const SMALLEST = {
+  group: ["--followers", "0"],
+  autoFailover: ["--auto-failover", "--followers", "2"],
+  partitioned: ["--partitioned", "--workers", "1", "--replicas", "1", "--partitions", "1"],
+};
 const newDirectory = temporaryDirectories();
 
 describe("kvnode cluster", () => {
-  /** Starts a leader and two followers. */
-  async function startCluster(args: readonly string[] = []) {
-    const cluster = await startLocalCluster(["--followers", "2", ...args]);
+  async function startCluster(followers: number, args: readonly string[] = []) {
+    const cluster = await startLocalCluster(["--followers", String(followers), ...args]);
     return { cluster, port: cluster.port, url: cluster.url, pids: pidsOf(cluster) };
   }
 
@@ -48,8 +55,8 @@ describe("kvnode cluster", () => {
     expect(pids.map(isGone)).not.toContain(false);
   });
 
-  test("reports a node's exit and how to restart it, and keeps running", async () => {
-    const { cluster, port, url, pids } = await startCluster(["--write-quorum", "1"]);
+  test("outlives a node, says how to restart it, and reports it if it was started by hand", async () => {
+    const { cluster, port, url, pids } = await startCluster(2, ["--write-quorum", "1"]);
     process.kill(pids[1]!, "SIGKILL");
     await cluster.untilPrinted("exited on SIGKILL");
     expect(cluster.stderr()).toContain(`follower1 (process ${pids[1]}) exited`);
@@ -59,12 +66,21 @@ describe("kvnode cluster", () => {
     expect(cluster.stderr()).toContain(`PORT=${port + 1}`);
     const put = await runKvnode(["put", "a", "1", "--node", url]);
     expect(put.code).toBe(0);
-    expect((await cluster.stop()).code).toBe(0);
+
+    const env = { HOST: "127.0.0.1", PORT: String(port + 1), ROLE: "follower", NODE_ID: "again" };
+    const again = startNode(env);
+    await untilStatus(200, "GET", `${again.url}/health`);
+    const { code, stderr } = await cluster.stop();
+    expect(code).toBe(0);
     expect(pids.map(isGone)).not.toContain(false);
+    expect(stderr).not.toContain("all nodes are stopped");
+    expect(stderr).toContain(`process ${again.pid} (`);
+    expect(stderr).toContain(`on port ${port + 1}. To stop it too: kill ${again.pid}\n`);
+    await again.stop();
   });
 
   test("leaves no node running after SIGKILL", async () => {
-    const { cluster, pids } = await startCluster();
+    const { cluster, pids } = await startCluster(1);
     await cluster.stop("SIGKILL");
     await waitUntil(() => pids.every(isGone), { what: "every node to exit", timeoutMs: 5_000 });
   });
@@ -87,54 +103,58 @@ describe("kvnode cluster", () => {
     expectExit(finished, 2, `process ${node.pid} (`);
   });
 
-  test("reports on exit that a manually started node is still running", async () => {
-    const { cluster, port, pids } = await startCluster();
-    process.kill(pids[2]!, "SIGKILL");
-    await cluster.untilPrinted("exited on SIGKILL");
-    const env = { HOST: "127.0.0.1", PORT: String(port + 2), ROLE: "follower", NODE_ID: "again" };
-    const again = startNode(env);
-    await untilStatus(200, "GET", `${again.url}/health`);
-    const { stderr } = await cluster.stop("SIGINT");
-    expect(stderr).not.toContain("all nodes are stopped");
-    expect(stderr).toContain(`process ${again.pid} (`);
-    expect(stderr).toContain(`on port ${port + 2}. To stop it too: kill ${again.pid}\n`);
-    await again.stop();
-  });
-
-  test("restarts on different ports with its data and original number of followers", async () => {
-    const directory = newDirectory();
-    const first = await startCluster(["--data-dir", directory]);
+  test("restarts on different ports with its data and its stored members", async () => {
+    const flags = ["--data-dir", newDirectory()];
+    const first = await startCluster(2, flags);
     expect((await runKvnode(["put", "a", "1", "--node", first.url])).code).toBe(0);
     await first.cluster.stop();
-    const again = await startLocalCluster(["--data-dir", directory]);
+
+    const again = await startLocalCluster(flags);
     const node = again.url;
     expect((await runKvnode(["put", "b", "2", "--node", node])).code).toBe(0);
     expect((await runKvnode(["get", "a", "--node", node])).stdout).toBe("1\n");
     expect(pidsOf(again)).toHaveLength(3);
     expect(again.stderr()).toContain("starting a leader and 2 followers");
     expect(again.stderr()).not.toContain("warn");
+    const remove = () => fetch(`${node}/members/follower2`, { method: "DELETE" });
+    await waitUntil(async () => (await remove()).ok, { what: "the removal" });
     await again.stop();
+
+    const { cluster, port } = await startCluster(2, flags);
+    const [table = "", examples] = cluster.stdout().split("Try from");
+    expect(table).toMatch(/write quorum 1 of 1.*Removed from the group: follower2/s);
+    expect(examples).toContain(`:${port + 1}/kv/greeting`);
+    expect(examples).toContain("# stops follower1");
+    expect(examples).toMatch(/^Start here .*\nFaults page: \S+$/m);
+    expect(addressesToOpen(cluster.stdout())).toHaveLength(1);
+    await cluster.stop();
   });
 
   test("says once that it starts empty beside the data of a single node", async () => {
     const directory = newDirectory();
     await (await startAlone({ DATA_DIR: directory })).stop();
     const flags = ["--auto-failover", "--data-dir", directory];
-    expect((await (await startCluster(flags)).cluster.stop()).stderr).toContain(
+    expect((await (await startCluster(2, flags)).cluster.stop()).stderr).toContain(
       `the data of a single node, run \`kvnode --data-dir ${directory}\``,
     );
-    expect((await (await startCluster(flags)).cluster.stop()).stderr).not.toContain("empty");
+    expect((await (await startCluster(2, flags)).cluster.stop()).stderr).not.toContain("empty");
   });
 
-  test.each([
-    { before: [], after: ["--auto-failover"] },
-    { before: ["--auto-failover"], after: ["--partitioned"] },
-    { before: ["--partitioned"], after: [] },
-  ])("names the command for the data of another kind of cluster: %j", async ({ before, after }) => {
-    const directory = ["--data-dir", newDirectory()];
-    await (await startLocalCluster([...before, ...directory])).stop();
-    const { stderr } = await (await startLocalCluster([...after, ...directory])).stop();
-    expect(stderr).toContain(["run `kvnode cluster", ...before, ...directory].join(" "));
+  test("names the command for the data of another kind of cluster", async () => {
+    const directory = newDirectory();
+    const run = async (flags: readonly string[]) => {
+      const others = readdirSync(directory);
+      const cluster = await startLocalCluster([...flags, "--data-dir", directory]);
+      const { stderr } = await cluster.stop();
+      // The next cluster then finds only the data of this one.
+      for (const name of others) rmSync(join(directory, name), { recursive: true });
+      return stderr;
+    };
+    const adviceFor = (flags: string) => `run \`kvnode cluster ${flags} ${directory}\``;
+    await run(SMALLEST.group);
+    expect(await run(SMALLEST.autoFailover)).toContain(adviceFor("--data-dir"));
+    expect(await run(SMALLEST.partitioned)).toContain(adviceFor("--auto-failover --data-dir"));
+    expect(await run(SMALLEST.group)).toContain(adviceFor("--partitioned --data-dir"));
   });
 
   test("a single node says once which commands use the other data in its directory", async () => {
@@ -145,7 +165,7 @@ describe("kvnode cluster", () => {
       await node.stop();
       return logged(node, "storage.other_data")[0]?.reason;
     };
-    await (await startLocalCluster(["--followers", "0", "--data-dir", DATA_DIR])).stop();
+    await (await startLocalCluster([...SMALLEST.group, "--data-dir", DATA_DIR])).stop();
     const asRedis = { ...AS_REDIS_SERVER, REDIS_PORT: `${freePort()}` };
     expect(await adviceOf(asRedis)).toContain(`kvnode cluster --data-dir ${DATA_DIR}`);
     const advice = await adviceOf();
@@ -155,24 +175,8 @@ describe("kvnode cluster", () => {
     expect(await adviceOf()).toBeUndefined();
   });
 
-  test("describes the stored members after a restart", async () => {
-    const flags = ["--data-dir", newDirectory()];
-    const first = await startCluster(flags);
-    const remove = () => fetch(`${first.url}/members/follower2`, { method: "DELETE" });
-    await waitUntil(async () => (await remove()).ok, { what: "the removal" });
-    await first.cluster.stop();
-    const { cluster, port } = await startCluster(flags);
-    const [table = "", examples] = cluster.stdout().split("Try from");
-    expect(table).toMatch(/write quorum 1 of 1.*Removed from the group: follower2/s);
-    expect(examples).toContain(`:${port + 1}/kv/greeting`);
-    expect(examples).toContain("# stops follower1");
-    expect(examples).toMatch(/^Start here .*\nFaults page: \S+$/m);
-    expect(addressesToOpen(cluster.stdout())).toHaveLength(1);
-    await cluster.stop();
-  });
-
   test("exits with 1 when every node has exited", async () => {
-    const { cluster, pids } = await startCluster();
+    const { cluster, pids } = await startCluster(1);
     for (const pid of pids) process.kill(pid, "SIGKILL");
     const { code, stderr } = await cluster.finished;
     expect(code).toBe(1);
@@ -180,7 +184,7 @@ describe("kvnode cluster", () => {
   });
 
   test("shows all log lines with --verbose", async () => {
-    const { cluster } = await startCluster(["--verbose"]);
+    const { cluster } = await startCluster(0, ["--verbose"]);
     expect(cluster.stderr()).toMatch(/^leader \| info node\.started /m);
     await cluster.stop();
   });
