@@ -7,13 +7,7 @@ import { times } from "../redis/wire.ts";
 import { call } from "../support/http/call.ts";
 import { PATIENT } from "../support/processes/guarded-nodes.ts";
 import { IdleClock } from "../support/processes/idle-clock.ts";
-import {
-  type GroupNode,
-  runKvnode,
-  startGroup,
-  startKvnode,
-} from "../support/processes/kvnode-process.ts";
-import { backgroundPause } from "../support/runner/background-pause.ts";
+import { type GroupNode, runKvnode, startGroup } from "../support/processes/kvnode-process.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
 
 const { nodes, directory } = redisNodes();
@@ -31,16 +25,18 @@ test("check succeeds during writes, and still finds a key that differs", async (
   const write = async (writer: number) => {
     for (let value = 0; isWriting; value++) {
       await post(`${group.leader.url}/set`, { key: `counter${writer}`, value });
-      await backgroundPause(10);
+      await Bun.sleep(10);
     }
   };
   const writers = times(2, write);
-  const check = (wait: string) => runKvnode(["check", "--wait", wait, "--node", group.leader.url]);
+  const check = (wait: string) => ["check", "--wait", wait, "--node", group.leader.url];
   try {
-    expect(await check("30s")).toMatchObject({ code: 0 });
+    expect(await runKvnode(check("30s"))).toMatchObject({ code: 0 });
     await post(`${group.followers[0]?.url}/replicate`, { key: "stray", value: 1, version: 1 });
-    const differing = await check("0s");
-    expect([differing.code, differing.stdout]).toEqual([1, expect.stringContaining("stray")]);
+    // This check has only one attempt, so a node that waits for a CPU must not time out.
+    using clock = new IdleClock([group.leader, ...group.followers]);
+    const differing = await clock.run(check("0s"));
+    expect(differing).toMatchObject({ code: 1, stdout: expect.stringContaining("stray") });
   } finally {
     isWriting = false;
     await Promise.all(writers);
@@ -82,15 +78,15 @@ test("a first comparison that outlasts --wait is repeated if it finds a differen
   expect(await resultOf("unreachable", "equal")).toBe("unreachable");
 });
 
-/** The command must wait for one timeout, but not for a second. */
-async function withinTimeout(command: string, node: GroupNode) {
-  const args = [...command.split(" "), "--node", node.url, "--timeout", `${TIMEOUT_MS}ms`];
-  const startMs = performance.now();
-  const running = startKvnode(args);
-  using idle = new IdleClock([running, node]);
-  const finished = await running.finished;
-  expect(performance.now() - startMs, command).toBeGreaterThanOrEqual(TIMEOUT_MS);
-  expect(idle.nowMs, command).toBeLessThan(1.5 * TIMEOUT_MS);
+/**
+ * The command must wait for one timeout, but not for a second. Its timers run on the clock that
+ * measures it, so each timeout counts in full, and the time that a busy machine adds does not.
+ */
+async function withinTimeout(command: string, { url }: GroupNode, all: readonly GroupNode[]) {
+  using clock = new IdleClock(all);
+  const flags = ["--node", url, "--timeout", `${TIMEOUT_MS}ms`];
+  const finished = await clock.run([...command.split(" "), ...flags]);
+  expect(clock.nowMs, command).toBeWithin(TIMEOUT_MS, 1.5 * TIMEOUT_MS);
   return finished;
 }
 
@@ -98,10 +94,11 @@ test("check and status report a frozen member within their timeout", async () =>
   const { leader, follower } = await nodes.pair();
   await nodes.ask(leader, "PUT /kv/a", { body: { value: 1 } });
   follower.kill("SIGSTOP");
+  const all = [leader, follower];
   const [check, status, direct] = await Promise.all([
-    withinTimeout("check --wait 0s", leader),
-    withinTimeout("status", leader),
-    withinTimeout("check --wait 0s", follower),
+    withinTimeout("check --wait 0s", leader, all),
+    withinTimeout("status", leader, all),
+    withinTimeout("check --wait 0s", follower, all),
   ]);
   const unreachable = expect.stringMatching(new RegExp(`${follower.url} .*unreachable`));
   expect(status).toMatchObject({ code: 0, stdout: unreachable });
@@ -114,9 +111,10 @@ test("check and status report a frozen worker within their timeout", async () =>
   // The controller does not notice, so the commands must find out by themselves.
   const { controller, workers } = await nodes.cluster(directory(), { HEARTBEAT_TIMEOUT: "1m" });
   workers[0].kill("SIGSTOP");
+  const all = [controller, ...workers];
   const [check, status] = await Promise.all([
-    withinTimeout("check --wait 0s", controller),
-    withinTimeout("status", controller),
+    withinTimeout("check --wait 0s", controller, all),
+    withinTimeout("status", controller, all),
   ]);
   expect(check).toMatchObject({ code: 3, stderr: expect.stringContaining("w1 can't be reached") });
   expect(status.stdout.match(/^w\d(?= .*unreachable)/gm)).toEqual(["w1"]);

@@ -4,7 +4,6 @@ import { BackupCheck } from "#tools/cli/transfer/backup-format.ts";
 import { OK } from "../redis/wire.ts";
 import { MBIT, type SlowLine } from "../support/faults/slow-line.ts";
 import { IdleClock } from "../support/processes/idle-clock.ts";
-import { runKvnode } from "../support/processes/kvnode-process.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
 import { slowNodes } from "./slow-nodes.ts";
 
@@ -19,7 +18,7 @@ async function startWithValue() {
   const run = async (...args: string[]) => {
     // A node that lacks a CPU is silent too, and so is the line while this process stalls.
     using clock = new IdleClock([holder, other]);
-    return await runKvnode([...args, "--node", other.url, "--timeout", "3s"], { env: clock.env });
+    return await clock.run([...args, "--node", other.url, "--timeout", "3s"]);
   };
   return { holder, other, run };
 }

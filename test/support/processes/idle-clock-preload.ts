@@ -3,6 +3,7 @@ import { statSync } from "node:fs";
 
 const POLL_MS = 25;
 const { setInterval: poll } = globalThis;
+const { sleep } = Bun;
 
 function nowMs(): number {
   return statSync(process.env.TEST_CLOCK_FILE ?? "", { throwIfNoEntry: false })?.size ?? 0;
@@ -32,3 +33,7 @@ AbortSignal.timeout = (timeoutMs) => {
   after(() => controller.abort(new DOMException("Timed out.", "TimeoutError")), timeoutMs).unref();
   return controller.signal;
 };
+
+// A shorter sleep paces a loop that counts its rounds, and this clock is too coarse for that.
+Bun.sleep = (ms) =>
+  typeof ms === "number" && ms > POLL_MS ? new Promise((done) => after(done, ms)) : sleep(ms);

@@ -6,25 +6,38 @@ import { appendFileSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { attempt } from "#base/attempt.ts";
+import { type Finished, startKvnode } from "./kvnode-process.ts";
 
 const TICK_MS = 50;
+
+interface Watched {
+  readonly pid: number;
+}
 
 export class IdleClock implements Disposable {
   nowMs = 0;
   readonly #directory = mkdtempSync(join(tmpdir(), "kvnode-clock-"));
-  /** With these variables, a command measures its timeouts on this clock. */
-  readonly env = {
+  readonly #env = {
     BUN_OPTIONS: `--preload ${join(import.meta.dir, "idle-clock-preload.ts")}`,
     TEST_CLOCK_FILE: join(this.#directory, "time"),
   };
+  readonly #processes: Watched[];
   readonly #timer: Timer;
 
-  constructor(processes: readonly { readonly pid: number }[]) {
+  constructor(processes: readonly Watched[]) {
+    this.#processes = [...processes];
     this.#timer = setInterval(() => {
-      if (processes.some(({ pid }) => isBusy(pid))) return;
+      if (this.#processes.some(({ pid }) => isBusy(pid))) return;
       this.nowMs += TICK_MS;
-      appendFileSync(this.env.TEST_CLOCK_FILE, Buffer.alloc(TICK_MS));
+      appendFileSync(this.#env.TEST_CLOCK_FILE, Buffer.alloc(TICK_MS));
     }, TICK_MS);
+  }
+
+  /** Runs a command that measures its timeouts on this clock, which also stops while it is busy. */
+  run(args: readonly string[]): Promise<Finished> {
+    const command = startKvnode(args, { env: this.#env });
+    this.#processes.push(command);
+    return command.finished;
   }
 
   [Symbol.dispose](): void {
