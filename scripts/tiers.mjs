@@ -171,6 +171,8 @@ export const EXTENDED = [
   "test/rehearsal/redis-server.test.ts",
   "test/rehearsal/rehearsal.test.ts",
   "test/rehearsal/wide-network.test.ts",
+  "test/simulation/partitioned/schedules/schedules.test.ts",
+  "test/simulation/schedules/schedules.test.ts",
   "test/unit/core/entries/formats/image.test.ts",
   "test/unit/core/storage/cheap-check.test.ts",
   "test/unit/core/storage/copies.test.ts",

@@ -107,7 +107,7 @@ test.each(["put", "HSETEX"])("a run with fields notices a TTL that %s shortens",
     const parameters = {
       ...world.parameters,
       seed,
-      rates: aloneRun("", FAULTS, false).change.rates,
+      rates: aloneRun("", FAULTS).change.rates,
     };
     return expiringClientsOf(Object.assign(world, { parameters }));
   };
@@ -127,8 +127,8 @@ test.each(["put", "HSETEX"])("a run with fields notices a TTL that %s shortens",
 });
 
 describe("an upgrade from the previous release", () => {
-  const group = aloneRun("opted-out" as const, FAULTS, true);
-  const cluster = aloneRun("crash-is-noticed" as const, CLUSTER_FAULTS, true);
+  const group = aloneRun("opted-out" as const, FAULTS, { keepsTrace: true });
+  const cluster = aloneRun("crash-is-noticed" as const, CLUSTER_FAULTS, { keepsTrace: true });
   const runGroup = (oldSlots: number[], sabotage: Sabotage = {}) =>
     runSeed({ ...group, sabotage, change: { ...group.change, oldSlots } });
   const runCluster = (oldSlots: number[]) =>

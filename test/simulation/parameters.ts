@@ -93,6 +93,8 @@ export interface RunParameters<Fault extends string = string> {
   readonly targeting: number;
   /** The scripted schedule that runs before the random faults, or "none". */
   readonly schedule: string;
+  /** Whether the epilogue tests what the schedule leaves behind, so that it is never skipped. */
+  readonly needsEpilogue?: boolean;
   /** Whether a loss beyond the guarantees comes before the random faults; see losses/. */
   readonly losesWrites?: boolean;
 }

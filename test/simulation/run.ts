@@ -50,6 +50,8 @@ export interface RunOptions {
   readonly sabotage?: Sabotage;
   /** Start with this schedule, or with none, regardless of the seed. */
   readonly schedule?: ScheduleName | "none";
+  /** Leaves out the scenarios that follow the recovery, unless the schedule needs them. */
+  readonly skipsEpilogue?: boolean;
   /** Overrides the parameters drawn from the seed. */
   readonly change?: Partial<Parameters>;
 }
@@ -76,7 +78,8 @@ export function runSeed(options: RunOptions): RunResult {
   const clients = new GroupClients(world);
   const faults = new GroupFaults(world, clients);
   const hotKeys = new HotKeyClients(world);
-  const undecided = simulate({ world, clients, hotKeys, faults });
+  const playsEpilogue = !options.skipsEpilogue || parameters.needsEpilogue === true;
+  const undecided = simulate({ world, clients, hotKeys, faults, playsEpilogue });
   const sums = { faults: faults.count, undecided, sharedBatches: hotKeys.sharedBatches };
   const changedGroups = Number(haveMembersChanged(world));
   const result = resultOf(world, { changedGroups, ...sums, ...world.forwarded.sums });
@@ -88,10 +91,11 @@ interface Parts {
   readonly clients: Clients;
   readonly hotKeys: HotKeyClients;
   readonly faults: GroupFaults;
+  readonly playsEpilogue: boolean;
 }
 
 /** Returns the number of histories that the checker could not decide. */
-function simulate({ world, clients, hotKeys, faults }: Parts): number {
+function simulate({ world, clients, hotKeys, faults, playsEpilogue }: Parts): number {
   const { parameters, clock } = world;
   const recovery = new Recovery(world, clients);
   const transactions = new TransactionClients(world);
@@ -151,21 +155,23 @@ function simulate({ world, clients, hotKeys, faults }: Parts): number {
   };
   faults.completeUpgrades(recover, () => world.processes.map(({ node }) => node.featureLevel));
   recovery.staysSettled();
-  playLastingFaults(world, {
-    connected,
-    canDoWithout: (member) => canDoWithout(world, member),
-    recover,
-  });
-  playLargeValue(world, {
-    clients,
-    key: world.clientKeys[0] as string,
-    groupOf: ({ process }) => process?.node.group,
-    canDoWithout: (member) => canDoWithout(world, member),
-    elect: ({ process }) => process && recovery.promote(process),
-    recover,
-  });
-  playFlappingLink(world, recover);
-  playOutages(world, { recovery, faults });
+  if (playsEpilogue) {
+    playLastingFaults(world, {
+      connected,
+      canDoWithout: (member) => canDoWithout(world, member),
+      recover,
+    });
+    playLargeValue(world, {
+      clients,
+      key: world.clientKeys[0] as string,
+      groupOf: ({ process }) => process?.node.group,
+      canDoWithout: (member) => canDoWithout(world, member),
+      elect: ({ process }) => process && recovery.promote(process),
+      recover,
+    });
+    playFlappingLink(world, recover);
+    playOutages(world, { recovery, faults });
+  }
   const values = recovery.readAll();
   fullMemory.conclude();
   functions.conclude();
@@ -176,9 +182,11 @@ function simulate({ world, clients, hotKeys, faults }: Parts): number {
   stopLooking();
   const unjudged = judge(world, world.keys, values);
   stopReviving();
-  const late = lateStageOf(world, recovery);
-  restoreDisks(late);
-  makeMistake(world, late);
+  if (playsEpilogue) {
+    const late = lateStageOf(world, recovery);
+    restoreDisks(late);
+    makeMistake(world, late);
+  }
   world.bulk.conclude();
   return undecided + unjudged;
 }

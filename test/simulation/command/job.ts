@@ -12,7 +12,7 @@ import type { ScheduleName } from "../schedules/schedules.ts";
 export type Job = { readonly partitioned: boolean; readonly bug?: InjectedBug | undefined } & (
   | { readonly seed: number; readonly usesSchedules: boolean }
   /** The only faults are those of this schedule. */
-  | { readonly schedule: string }
+  | { readonly schedule: string; readonly skipsEpilogue: boolean }
 );
 
 /** The job's bug stays injected until the next job. */
@@ -23,7 +23,8 @@ export function runJob(job: Job, keepsTrace = false): SimulatedRun {
     const run = job.partitioned ? runClusterSeed : runSeed;
     return run(job.usesSchedules ? options : { ...options, schedule: "none" });
   }
+  const options = { keepsTrace, skipsEpilogue: job.skipsEpilogue };
   return job.partitioned
-    ? runClusterSeed(aloneRun(job.schedule as ClusterScheduleName, CLUSTER_FAULTS, keepsTrace))
-    : runSeed(aloneRun(job.schedule as ScheduleName, FAULTS, keepsTrace));
+    ? runClusterSeed(aloneRun(job.schedule as ClusterScheduleName, CLUSTER_FAULTS, options))
+    : runSeed(aloneRun(job.schedule as ScheduleName, FAULTS, options));
 }

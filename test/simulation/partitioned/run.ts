@@ -41,6 +41,8 @@ export interface ClusterRunOptions {
   readonly keepsTrace?: boolean;
   /** Start with this schedule, or with none, regardless of the seed. */
   readonly schedule?: ClusterScheduleName | "none";
+  /** Leaves out the scenarios that follow the recovery, unless the schedule needs them. */
+  readonly skipsEpilogue?: boolean;
   /** Overrides the parameters drawn from the seed. */
   readonly change?: Partial<ClusterParameters>;
 }
@@ -68,13 +70,20 @@ export function runClusterSeed(options: ClusterRunOptions): SimulatedRun {
     const client = parameters.clients.count + 1;
     clients.ask({ client, slot, kind: "read", key: pick(random, world.keys.client) });
   });
-  const undecided = simulate({ world, clients, faults });
+  const playsEpilogue = !options.skipsEpilogue || parameters.needsEpilogue === true;
+  const undecided = simulate({ world, clients, faults, playsEpilogue });
   return resultOf(world, { faults: faults.count, undecided, ...world.forwarded.sums });
 }
 
+interface Parts {
+  readonly world: ClusterWorld;
+  readonly clients: Clients;
+  readonly faults: ClusterFaults;
+  readonly playsEpilogue: boolean;
+}
+
 /** Returns the number of histories that the checker could not decide. */
-function simulate(parts: { world: ClusterWorld; clients: Clients; faults: ClusterFaults }): number {
-  const { world, clients, faults } = parts;
+function simulate({ world, clients, faults, playsEpilogue }: Parts): number {
   const { parameters } = world;
   const recovery = new Recovery(world, clients);
   startMachines(world, clients);
@@ -128,25 +137,27 @@ function simulate(parts: { world: ClusterWorld; clients: Clients; faults: Cluste
   faults.completeUpgrades(recover, () =>
     world.processes.map(({ worker }) => worker.node.featureLevel),
   );
-  playLastingFaults(world, {
-    connected: world.connected,
-    canDoWithout: ({ id }) => canDoWithout(world, id),
-    recover: () => recovery.untilInPlace(),
-  });
-  const key = world.clientKeys[0] as string;
-  const partition = partitionOf(key, parameters.partitions);
-  playLargeValue(world, {
-    clients,
-    key,
-    groupOf: ({ process }) => process?.worker.node.groups.get(partition),
-    canDoWithout: ({ id }) => canDoWithout(world, id),
-    elect(_follower, primary) {
-      if (parameters.durable) primary.kill("process");
-    },
-    recover,
-  });
-  playFlappingLink(world, recover);
-  playWrongDirectory(world, recover);
+  if (playsEpilogue) {
+    playLastingFaults(world, {
+      connected: world.connected,
+      canDoWithout: ({ id }) => canDoWithout(world, id),
+      recover: () => recovery.untilInPlace(),
+    });
+    const key = world.clientKeys[0] as string;
+    const partition = partitionOf(key, parameters.partitions);
+    playLargeValue(world, {
+      clients,
+      key,
+      groupOf: ({ process }) => process?.worker.node.groups.get(partition),
+      canDoWithout: ({ id }) => canDoWithout(world, id),
+      elect(_follower, primary) {
+        if (parameters.durable) primary.kill("process");
+      },
+      recover,
+    });
+    playFlappingLink(world, recover);
+    playWrongDirectory(world, recover);
+  }
   world.forwarded.conclude();
   functions.conclude();
   flushes.conclude();
@@ -159,18 +170,20 @@ function simulate(parts: { world: ClusterWorld; clients: Clients; faults: Cluste
   const undecided = judge(world, world.keys.all, values);
   // A crash that was set for its next commit must not outlast the faults.
   world.controller.disk.conditions.crash = undefined;
-  restoreDisks({
-    world,
-    sites: world.machines,
-    running({ process }) {
-      if (process === undefined) return undefined;
-      const { node, service } = process.worker;
-      return { gate: process.gate, service, group: node.groups.get(0) };
-    },
-    keyOf: (name) => keyOf(name, 0, parameters.partitions),
-    nudge() {},
-    converge: () => recovery.untilInPlace(),
-  });
+  if (playsEpilogue) {
+    restoreDisks({
+      world,
+      sites: world.machines,
+      running({ process }) {
+        if (process === undefined) return undefined;
+        const { node, service } = process.worker;
+        return { gate: process.gate, service, group: node.groups.get(0) };
+      },
+      keyOf: (name) => keyOf(name, 0, parameters.partitions),
+      nudge() {},
+      converge: () => recovery.untilInPlace(),
+    });
+  }
   world.bulk.conclude();
   return undecided + unjudged;
 }

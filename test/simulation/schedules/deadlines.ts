@@ -7,6 +7,7 @@ import { responseMsMaxOf } from "../forwarded/flapping.ts";
 import type { Heal, PlayStage, StagedWorld } from "./play-stage.ts";
 
 export const FLAPPING = {
+  needsEpilogue: true,
   forwarded: {
     clients: 1,
     thinkMs: 100,

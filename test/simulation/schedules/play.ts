@@ -1,4 +1,4 @@
-/** `bun test/simulation/schedules/play.ts [NAME…] [--story]`: see play-alone.ts. */
+/** `bun test/simulation/schedules/play.ts [NAME…] [--story] [--epilogue]`: see play-alone.ts. */
 import { FAULTS } from "../faults/names.ts";
 import { runSeed } from "../run.ts";
 import { playNamed } from "./play-alone.ts";

@@ -1,6 +1,7 @@
 /** Each injected bug is detected by the schedule that was written for it. */
 import { afterAll, expect, test } from "bun:test";
 import type { InjectedBug } from "#core/contracts/injected-bug.ts";
+import { LONG_SUITE } from "../../support/runner/tier.ts";
 import { Workers } from "../command/workers.ts";
 import { CLUSTER_BUGS, INJECTED_BUGS } from "../injected-bugs.ts";
 import { QUICKLY_FOUND } from "../transactions/quickly-found.ts";
@@ -14,7 +15,8 @@ const workers = new Workers({ size: 1 });
 afterAll(() => workers[Symbol.dispose]());
 
 async function violationOf(schedule: string, bug?: InjectedBug) {
-  return (await workers.run({ schedule, bug, partitioned: false })).violation;
+  const job = { schedule, bug, partitioned: false, skipsEpilogue: !LONG_SUITE };
+  return (await workers.run(job)).violation;
 }
 
 test.each(Object.keys(SCHEDULES))("the schedule %s holds without an injected bug", async (name) => {

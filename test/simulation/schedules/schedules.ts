@@ -56,6 +56,8 @@ const SHARING = {
   forwarded: { clients: 2, thinkMs: 100, breakShare: 0.05, turnsPerSecond: 4, shareAfterMs: 0 },
 };
 const CHANGING = { ...THREE, membership: { spares: 1, defaultQuorum: false } };
+/** For a schedule that leaves clock records, files or identities, which the epilogue then tests. */
+const EPILOGUE = { needsEpilogue: true };
 
 export const SCHEDULES = {
   "own-promise-alone": { finds: "r-minus-1", needs: THREE, play: elections.ownVoteOnly },
@@ -204,11 +206,19 @@ export const SCHEDULES = {
     play: transactions.halfRestarted,
   },
   "dies-inheriting": { finds: undefined, needs: THREE, play: elections.crashWhileMerging },
-  "only-report": { finds: "one-report", needs: ASYNCHRONOUS, play: outages.onlyReport },
-  "missed-outage": { finds: "stale-report", needs: ASYNCHRONOUS, play: outages.missedOutage },
+  "only-report": {
+    finds: "one-report",
+    needs: { ...ASYNCHRONOUS, ...EPILOGUE },
+    play: outages.onlyReport,
+  },
+  "missed-outage": {
+    finds: "stale-report",
+    needs: { ...ASYNCHRONOUS, ...EPILOGUE },
+    play: outages.missedOutage,
+  },
   "only-voter": {
     finds: undefined,
-    needs: { ...CHANGING, nodes: 2, writeQuorum: 0 },
+    needs: { ...CHANGING, ...EPILOGUE, nodes: 2, writeQuorum: 0 },
     play: outages.onlyVoter,
   },
   "replaced-at-once": { finds: "two-changes", needs: CHANGING, play: members.replacedAtOnce },
@@ -225,7 +235,7 @@ export const SCHEDULES = {
   },
   "volume-copied": {
     finds: "copy-leads",
-    needs: { ...CHANGING, nodes: 1, writeQuorum: 0 },
+    needs: { ...CHANGING, ...EPILOGUE, nodes: 1, writeQuorum: 0 },
     play: members.volumeCopied,
   },
   "holder-leaves": {
@@ -241,7 +251,7 @@ export const SCHEDULES = {
   "read-in-joint": { finds: "read-by-one-half", needs: CHANGING, play: members.readInJoint },
   "slot-given-twice": {
     finds: undefined,
-    needs: { ...CHANGING, membership: { spares: 2, defaultQuorum: false } },
+    needs: { ...CHANGING, ...EPILOGUE, membership: { spares: 2, defaultQuorum: false } },
     play: members.slotGivenTwice,
   },
   "popped-twice": { finds: "pop-unconfirmed", needs: THREE, play: collections.poppedTwice },
@@ -319,11 +329,19 @@ export const SCHEDULES = {
     needs: { ...ASYNCHRONOUS, ...SLOW_REPLICATION },
     play: careful.waitAfterLoss,
   },
-  "clocks-apart": { finds: "own-wall-clock", needs: THREE, play: careful.clocksApart },
-  "power-fails": { finds: "file-unsynced", needs: SMALL_PAGES, play: files.powerFails },
+  "clocks-apart": {
+    finds: "own-wall-clock",
+    needs: { ...THREE, ...EPILOGUE },
+    play: careful.clocksApart,
+  },
+  "power-fails": {
+    finds: "file-unsynced",
+    needs: { ...SMALL_PAGES, ...EPILOGUE },
+    play: files.powerFails,
+  },
   "purged-from-file": {
     finds: "file-revives",
-    needs: { ...THREE, limits: { ...SMALL_PAGES.limits, ...NO_TOMBSTONES.limits } },
+    needs: { ...THREE, ...EPILOGUE, limits: { ...SMALL_PAGES.limits, ...NO_TOMBSTONES.limits } },
     play: files.purgedFromFile,
   },
   "older-arrives-last": { finds: "arrival-order", needs: THREE, play: replicas.olderArrivesLast },

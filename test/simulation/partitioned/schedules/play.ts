@@ -1,4 +1,4 @@
-/** `bun test/simulation/partitioned/schedules/play.ts [NAME…] [--story]`: see play-alone.ts. */
+/** `bun test/simulation/partitioned/schedules/play.ts [NAME…] [FLAG…]`: see play-alone.ts. */
 import { playNamed } from "../../schedules/play-alone.ts";
 import { FAULTS } from "../faults/names.ts";
 import { runClusterSeed } from "../run.ts";

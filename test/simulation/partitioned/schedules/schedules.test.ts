@@ -1,6 +1,7 @@
 /** Each injected cluster bug is detected by the schedule that was written for it. */
 import { afterAll, expect, test } from "bun:test";
 import type { InjectedBug } from "#core/contracts/injected-bug.ts";
+import { LONG_SUITE } from "../../../support/runner/tier.ts";
 import { Workers } from "../../command/workers.ts";
 import { CLUSTER_BUGS } from "../../injected-bugs.ts";
 import { CLUSTER_SCHEDULES } from "./schedules.ts";
@@ -13,7 +14,8 @@ const workers = new Workers({ size: 1 });
 afterAll(() => workers[Symbol.dispose]());
 
 async function violationOf(schedule: string, bug?: InjectedBug) {
-  return (await workers.run({ schedule, bug, partitioned: true })).violation;
+  const job = { schedule, bug, partitioned: true, skipsEpilogue: !LONG_SUITE };
+  return (await workers.run(job)).violation;
 }
 
 test.each(Object.keys(CLUSTER_SCHEDULES))(
