@@ -6,7 +6,7 @@ import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { tierOf } from "./tiers.mjs";
 
-/** @typedef {"all" | "long"} Suite `test:all` or `test:long`, in which a file may take far longer */
+/** @typedef {"all" | "long"} Suite a file may take far longer in `test:long` */
 /** @typedef {Record<Suite, Record<string, number>>} Durations seconds, by file */
 
 const DURATIONS = join("scripts", "durations.json");

@@ -27,7 +27,7 @@ export function shardOf(suite, name) {
   const shard = isValid ? split(files, suite, count)[own - 1] : undefined;
   if (shard === undefined || shard.files.length === 0) {
     throw new Error(
-      `TEST_SHARD=${name} selects no files; use a value such as 2/3, for the second of three shards.`,
+      `TEST_SHARD=${name} selects no files; use a value such as 2/3, for the second of three.`,
     );
   }
   return shard;

@@ -1,4 +1,4 @@
-/** The runner's own rules: which files are quick, how long they take, and what counts as a failure. */
+/** The runner's own rules: the tiers and durations of files, and what counts as a failure. */
 import { expect, test } from "bun:test";
 import { existsSync, mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -48,7 +48,7 @@ test("every file in scripts/durations.json exists", () => {
   expect(deleted, "npm run test:durations removes these entries").toEqual([]);
 });
 
-test("the reports of several runs update the durations, and deleted files lose theirs", async () => {
+test("reports update the durations, and deleted files lose theirs", async () => {
   const stored = { "test/a.test.ts": 90, "test/kept.test.ts": 7, "test/deleted.test.ts": 5 };
   const project = projectWith({
     "scripts/durations.json": JSON.stringify({ all: stored, long: stored }),

@@ -55,7 +55,7 @@ describe("kvnode cluster", () => {
     expect(pids.map(isGone)).not.toContain(false);
   });
 
-  test("outlives a node, says how to restart it, and reports it if it was started by hand", async () => {
+  test("outlives a node, says how to restart it, and names the new process on exit", async () => {
     const { cluster, port, url, pids } = await startCluster(2, ["--write-quorum", "1"]);
     process.kill(pids[1]!, "SIGKILL");
     await cluster.untilPrinted("exited on SIGKILL");
