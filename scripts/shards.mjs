@@ -6,7 +6,7 @@ import { expectedSecondsOf } from "./durations.mjs";
 import { filesOf, longFiles } from "./tiers.mjs";
 
 /** The static checks delay the tests beside them as much as a file of this duration would. */
-const CHECKS_SECONDS = 200;
+const CHECKS_SECONDS = 300;
 
 /**
  * @typedef {object} Shard
