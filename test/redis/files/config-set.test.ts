@@ -1,15 +1,20 @@
-/** CONFIG SET on a single `kvnode redis-server`, and `maxmemory` as a limit on its data alone. */
+/** CONFIG under `kvnode redis-server`, and `maxmemory` as a limit on a single node's data alone. */
 import { expect, test } from "bun:test";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
+import { ALIASES, HARMLESS, HONORED, UNSAFE } from "#server/redis-server/config/directives.ts";
+import { WARNED } from "#server/redis-server/config/ignored.ts";
 import { freePort, HOST } from "../../support/processes/free-port.ts";
 import { runKvnode } from "../../support/processes/kvnode-process.ts";
+import { startRedisServer } from "../../support/processes/redis-server.ts";
+import { hasReference, REFERENCES, type Reference } from "../../support/processes/references.ts";
 import { waitUntil } from "../../support/runner/wait-until.ts";
 import { hasRedis, redisNodes } from "../nodes.ts";
 import { OK, times, Wire } from "../wire.ts";
 import { launch } from "./in-process.ts";
 
 const { nodes, directory } = redisNodes();
+const REDIS = REFERENCES["Redis 7.4"].program;
 const MIB = 1024 ** 2;
 const PAGE = "x".repeat(8_192);
 const IN_MEMORY = ["--save", ""];
@@ -169,17 +174,92 @@ SET timeout -1|SET timeout x|SET maxclients 0|SET save 1|SET appendfsync x|GET m
 SET hz 20 lazyfree-lazy-expire YES|GET hz|GET lazyfree-lazy-expire|GET maxclients
 SET hash-max-ziplist-entries 7|GET hash-max-listpack-entries|SET min-slaves-to-write 0
 SET repl-backlog-size 2mb|GET repl-backlog-size|SET stop-writes-on-bgsave-error no
-SET lua-time-limit 10000|GET busy-reply-threshold|GET lua-time-limit`;
+SET lua-time-limit 10000|GET busy-reply-threshold|GET lua-time-limit
+SET lua-time-limit 100|GET busy-reply-threshold|SET maxmemory-policy ALLKEYS-lfu|GET *-policy
+SET maxmemory 0|GET maxmemory|GET HZ|GET Maxmemory-S*|GET h? HZ
+SET repl-diskless-load SWAPDB|GET repl-diskless-load|SET slave-priority 7|GET replica-priority
+SET masteruser 007|GET masteruser|SET masteruser ann|SET masteruser Ann|GET masteruser
+SET client-query-buffer-limit 1GB|GET client-query-buffer-limit|GET slaveof|GET min-slaves-to-write
+SET latency-tracking-info-percentiles 99.90|GET latency-tracking-info-percentiles`;
 
 test.if(hasRedis())("CONFIG SET replies as Redis does", async () => {
   await using node = await start();
-  using redis = new Wire(await nodes.reference());
+  await using server = await startRedisServer({ program: REDIS, directory: directory() });
+  using redis = new Wire(server.port);
   const lines = COMPARED.split(/[|\n]/).map((line) => `CONFIG ${line}`);
   const queued = ["MULTI", "CONFIG SET timeout 600", "CONFIG SET save 1", "CONFIG GET timeout"];
   for (const line of [...lines, ...queued, "DISCARD", "CONFIG GET timeout", ...queued, "EXEC"]) {
     expect(await node.wire.ask(line), line).toBe(await redis.ask(line));
   }
 });
+
+const DIRECTIVES = [...Object.keys({ ...HONORED, ...UNSAFE, ...WARNED }), ...ALIASES.keys()].concat(
+  [...HARMLESS],
+);
+const PASSWORDS = /^(requirepass|masterauth|primaryauth|tls-.*-pass)$/;
+
+async function parametersAt(wire: Wire, names = ["*"]): Promise<Record<string, string>> {
+  const pairs = (await wire.ask(["CONFIG", "GET", ...names])).matchAll(
+    /\$\d+\r\n(.*)\r\n.*\r\n(.*)/g,
+  );
+  return Object.fromEntries(pairs.map(([, name, value]) => [name, value]));
+}
+
+function memberEnv() {
+  const port = freePort();
+  return { KVNODE_PORT: `${port}`, KVNODE_MEMBERS: `${HOST}:${port}` };
+}
+
+const REFERENCE_NAMES = Object.keys(REFERENCES) as Reference[];
+
+test.if(REFERENCE_NAMES.every(hasReference))("CONFIG GET has the defaults of Redis", async () => {
+  await using node = await start();
+  const expected: Record<string, string> = {};
+  // Redis 7.4 wins, and the others decide only about the directives that it lacks.
+  for (const reference of REFERENCE_NAMES.toReversed()) {
+    using wire = new Wire(await nodes.reference(reference));
+    // Globs miss Redis's hidden directives.
+    Object.assign(expected, await parametersAt(wire, DIRECTIVES));
+  }
+  const shown = await parametersAt(node.wire);
+  const differing = Object.keys(expected).filter((name) => shown[name] !== expected[name]);
+  expect(differing.filter((name) => !PASSWORDS.test(name)).sort()).toEqual([
+    "client-output-buffer-limit",
+    "dir",
+    "maxmemory",
+    "port",
+    "proto-max-bulk-len",
+    "tcp-keepalive",
+  ]);
+});
+
+test.each(["single node", "member"])(
+  "a %s shows every directive that it accepts, and accepts what it shows",
+  async (role) => {
+    const given = "--repl-backlog-size 2mb --maxmemory-policy volatile-lfu --masterauth plum";
+    const flags = [...given.split(" "), "--syslog-ident", "app --requirepass plum"];
+    await using node = await start(flags, directory(), role === "member" ? memberEnv() : {});
+    const shown = await parametersAt(node.wire);
+    expect(shown).toMatchObject({
+      hz: "10",
+      "repl-backlog-size": "2097152",
+      "maxmemory-policy": "volatile-lfu",
+      "syslog-ident": "app",
+    });
+    expect(JSON.stringify(shown)).not.toContain("plum");
+    expect(Object.keys(shown).filter((name) => PASSWORDS.test(name))).toEqual([]);
+    expect(await parametersAt(node.wire, DIRECTIVES)).toEqual(shown);
+    expect(await node.wire.ask(["CONFIG", "SET", ...Object.entries(shown).flat()])).toBe(OK);
+    await node.set("repl-backlog-size 2MB");
+    for (const name of DIRECTIVES.filter((it) => !(it in shown) && !PASSWORDS.test(it))) {
+      const sets = ["", "0", "no", "yes"].map((value) => ["CONFIG", "SET", name, value]);
+      expect(await node.wire.pipelined(sets), name).not.toContain(OK);
+    }
+    await node.wire.ask("HELLO 3");
+    expect(await parametersAt(node.wire)).toEqual(shown);
+    await node.set("maxmemory-policy volatile-lru");
+  },
+);
 
 test("a pair that can't be honored fails with advice, and no other pair is applied", async () => {
   await using node = await start([...IN_MEMORY, "--hz", "5", "--masterauth", "plum"]);

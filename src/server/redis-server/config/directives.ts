@@ -1,11 +1,12 @@
 /**
  * Every directive of Redis 6 to 8 and Valkey 7 to 9, in four lists: honored, unsafe to ignore,
- * ignored with a warning (in ignored.ts), and harmless. Any other name is an error.
+ * ignored with a warning (ignored.ts), and harmless (harmless.ts). Any other name is an error.
  */
 
 import { LAST_DATABASE } from "#base/databases.ts";
 import { nearestPolicy } from "#base/eviction.ts";
 import { NotAllowed, parseEvents } from "../../config/setting.ts";
+import { HARMLESS_DEFAULTS } from "./harmless.ts";
 import { toText } from "./syntax.ts";
 import {
   BYTES,
@@ -95,6 +96,8 @@ export const ALIASES: ReadonlyMap<string, string> = new Map([
 interface Unsafe {
   /** The values with which it has no effect in Redis, or only one that kvnode has too. */
   readonly unless?: RegExp;
+  /** Redis's default. A directive that is refused with every value has none. */
+  readonly byDefault?: string;
   readonly advice: string;
 }
 
@@ -104,114 +107,65 @@ const GROUP = "set KVNODE_MEMBERS and KVNODE_FAILOVER_TIMEOUT on every node of a
 export const UNSAFE: Readonly<Record<string, Unsafe>> = {
   replicaof: {
     unless: /^no one$/i,
+    byDefault: "",
     advice: `${GROUP}, or follow a Redis with kvnode import --follow`,
   },
   sentinel: { advice: `${GROUP}, whose nodes answer Sentinel clients themselves` },
-  "min-replicas-to-write": { unless: /^0$/, advice: `${GROUP}, where each write has a quorum` },
+  "min-replicas-to-write": {
+    unless: /^0$/,
+    byDefault: "0",
+    advice: `${GROUP}, where each write has a quorum`,
+  },
   "cluster-enabled": {
     unless: /^no$/i,
+    byDefault: "no",
     advice: "remove it, and connect with a client that is not in cluster mode",
   },
   loadmodule: { advice: "remove it if no client needs the module, or use scripts instead" },
   databases: {
     unless: /^([1-9]|1[0-6])$/,
+    byDefault: "16",
     advice: `set it to ${LAST_DATABASE + 1}, and use only databases 0 to ${LAST_DATABASE}`,
   },
   unixsocketgroup: {
     unless: /^$/,
+    byDefault: "",
     advice: "give the socket's directory that group and the setgid bit",
   },
-  "tls-key-file-pass": { unless: /^$/, advice: "remove the key's passphrase with openssl pkey" },
-  "tls-auth-clients-user": { unless: /^off$/i, advice: "let the clients log in with AUTH" },
-  "gopher-enabled": { unless: /^no$/i, advice: "remove it, and read the keys with a Redis client" },
+  "tls-key-file-pass": {
+    unless: /^$/,
+    byDefault: "",
+    advice: "remove the key's passphrase with openssl pkey",
+  },
+  "tls-auth-clients-user": {
+    unless: /^off$/i,
+    byDefault: "off",
+    advice: "let the clients log in with AUTH",
+  },
+  "gopher-enabled": {
+    unless: /^no$/i,
+    byDefault: "no",
+    advice: "remove it, and read the keys with a Redis client",
+  },
   "socket-mark-id": {
     unless: /^0$/,
+    byDefault: "0",
     advice: "remove it, and let the firewall match the port or the user instead",
   },
-  "import-mode": { unless: /^no$/i, advice: "remove it, and copy the data with kvnode import" },
+  "import-mode": {
+    unless: /^no$/i,
+    byDefault: "no",
+    advice: "remove it, and copy the data with kvnode import",
+  },
   "locale-collate": {
     unless: /^(C(\.[\w-]+)?|POSIX|)$/,
+    byDefault: "",
     advice: "remove it if SORT and scripts may compare strings by their bytes",
   },
-  "rdma-port": { unless: /^0$/, advice: "connect to port or unixsocket instead" },
+  "rdma-port": { unless: /^0$/, byDefault: "0", advice: "connect to port or unixsocket instead" },
 };
 
-/**
- * Ignoring them changes no data, no access and no availability. They tune what kvnode does in its
- * own way, or apply only together with an unsafe directive.
- */
-export const HARMLESS = namesIn(`
-  {hash,zset}-max-{listpack,ziplist}-{entries,value} list-max-{listpack,ziplist}-size
-  list-max-ziplist-{entries,value} list-compress-depth set-max-intset-entries
-  set-max-listpack-{entries,value} stream-node-max-{bytes,entries} hll-sparse-max-bytes
-  stream-idmp-{duration,maxsize} array-{slice-size,sparse-kmax,sparse-kmin} hash-seed
-  vset-force-single-threaded-execution sanitize-dump-payload
-
-  activedefrag active-defrag-{cycle-max,cycle-min,cycle-us,ignore-bytes,max-scan-fields}
-  active-defrag-threshold-{lower,upper} active-expire-effort activerehashing jemalloc-bg-thread
-  lazyfree-lazy-{eviction,expire,server-del,user-del,user-flush} lfu-{decay-time,log-factor}
-  lazyexpire-nested-arbitrary-keys maxmemory-{eviction-tenacity,samples}
-  tracking-table-max-keys key-memory-histograms
-
-  hz dynamic-hz io-threads io-threads-{do-reads,always-active} events-per-io-thread lookahead
-  prefetch-batch-max-size min-io-threads-avoid-copy-reply reply-copy-avoidance-enabled
-  min-string-size-avoid-copy-reply{,-threaded} {aof-rewrite,bgsave,bio,server}-cpulist
-  {aof_rewrite,bgsave,bio,server}_cpulist disable-thp oom-score-adj-values
-
-  tcp-backlog max-new-{,tls-}connections-per-cycle mptcp rdma-{bind,completion-vector,rx-size}
-  bind-source-addr shutdown-timeout availability-zone extended-redis-compatibility
-
-  tls-{auto-reload-interval,cluster,replication,session-cache-size}
-  tls-client-{cert-file,key-file,key-file-pass}
-
-  no-appendfsync-on-rewrite auto-aof-rewrite-{min-size,percentage} rdbcompression
-  aof-{disable-auto-gc,load-broken-max-size,rewrite-incremental-fsync,use-rdb-preamble}
-  rdb-{del-sync-files,key-save-delay,save-incremental-fsync,version-check} key-load-delay
-  loading-process-events-interval-bytes
-
-  {master,primary}{auth,user} min-{replicas,slaves}-max-lag propagation-error-behavior
-  repl-{backlog-size,backlog-ttl,disable-tcp-nodelay,mptcp,rdb-channel,timeout}
-  repl-diskless-{load,sync,sync-delay,sync-max-replicas} repl-ping-{replica,slave}-period
-  {replica,slave}-{announce-ip,announce-port,ignore-maxmemory,lazy-flush,priority,read-only}
-  {replica,slave}-serve-stale-data dual-channel-replication-enabled
-  replica-{announced,full-sync-buffer-limit,ignore-disk-write-errors}
-
-  cluster-allow-{pubsubshard-when-down,reads-when-down,replica-migration}
-  cluster-announce-{bus-port,hostname,human-nodename,ip,port,tls-port}
-  cluster-announce-client-{ipv4,ipv6,port,tls-port} cluster-config-{file,save-behavior}
-  cluster-{blacklist-ttl,compatibility-sample-ratio,databases,link-sendbuf-limit,node-timeout,port}
-  cluster-{manual-failover-timeout,message-gossip-perc,migration-barrier,ping-interval}
-  cluster-{preferred-endpoint-type,require-full-coverage,slot-stats-enabled}
-  cluster-{replica,slave}-{no-failover,validity-factor} slot-migration-max-failover-repl-bytes
-  cluster-slot-migration-{handoff-max-lag-bytes,log-max-len,max-archived-tasks}
-  cluster-slot-migration-{sync-buffer-drain-timeout,write-pause-timeout}
-
-  always-show-logo set-proc-title proc-title-template syslog-{facility,ident}
-  log-{format,timestamp-format} ignore-warnings acllog-max-len
-  crash-{log,memcheck}-enabled use-exit-on-panic watchdog-period debug-context
-  latency-{monitor-threshold,tracking} slowlog-{max-len,entry-max-argc,entry-max-string-len}
-  commandlog-{large-reply,large-request,slow-execution}-max-len
-  commandlog-{reply,request}-larger-than latency-tracking-info-percentiles
-  enable-debug-assert lua-replicate-commands
-`);
-
-/** A harmless directive and its aliases have the same result. */
-export function usualNameOf(name: string): string {
-  return name
-    .replace("ziplist", "listpack")
-    .replace("slave", "replica")
-    .replace("primary", "master")
-    .replaceAll("_", "-");
-}
-
-/** Expands braces as a shell does. */
-function namesIn(text: string): ReadonlySet<string> {
-  const expand = (word: string): string[] => {
-    const [, before, choices, after] = /^(.*?)\{(.*?)\}(.*)$/.exec(word) ?? [];
-    return choices?.split(",").flatMap((each) => expand(before + each + after)) ?? [word];
-  };
-  return new Set(text.trim().split(/\s+/).flatMap(expand));
-}
+export const HARMLESS: ReadonlySet<string> = new Set(HARMLESS_DEFAULTS.keys());
 
 /** Returns the command that is disabled. Compose passes the quotes of an empty name on. */
 function parseRenaming([command, name, ...others]: readonly string[]): string {

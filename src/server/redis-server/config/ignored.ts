@@ -7,6 +7,8 @@ import { BYTES, listOf } from "./values.ts";
 interface Warned {
   /** The values with which it is harmless. */
   readonly unless: RegExp;
+  /** Redis's default. */
+  readonly byDefault: string;
   /** The values that CONFIG SET accepts, if there are more than those. */
   readonly settable?: RegExp;
   readonly result: string;
@@ -26,26 +28,31 @@ const OLD_LUA = {
 export const WARNED: Readonly<Record<string, Warned>> = {
   databases: {
     unless: /^16$/,
+    byDefault: "16",
     result: "clients can select all 16 databases",
     advice: "separate applications by users with key prefixes",
   },
   "maxmemory-clients": {
     unless: /^0%?$/,
+    byDefault: "0",
     result: "clients share a fixed part of the memory, and wait when it is full",
     advice: "set timeout to disconnect idle ones",
   },
   "client-query-buffer-limit": {
     unless: /^(1gb|1073741824)$/i,
+    byDefault: "1073741824",
     result: "the size of a request is limited only by the node's memory settings",
     advice: "limit values with proto-max-bulk-len",
   },
   "oom-score-adj": {
     unless: /^no$/i,
+    byDefault: "no",
     result: "the kernel keeps the score that the process inherited",
     advice: "set OOMScoreAdjust in systemd, or oom_score_adj in Compose",
   },
   "stop-writes-on-bgsave-error": {
     unless: /^yes$/i,
+    byDefault: "yes",
     // A failed save alone never stops writes, which is what `no` asks for.
     settable: /^(yes|no)$/i,
     result: "a node that saves refuses writes while its disk is full or failing",
@@ -53,53 +60,62 @@ export const WARNED: Readonly<Record<string, Warned>> = {
   },
   rdbchecksum: {
     unless: /^yes$/i,
+    byDefault: "yes",
     result: "a file with a wrong checksum stops the start",
     advice: "let Redis save such a file again",
   },
-  "aof-load-broken": { unless: /^no$/i, ...DAMAGED_TAIL },
-  "aof-load-corrupt-tail-max-size": { unless: /^0$/, ...DAMAGED_TAIL },
+  "aof-load-broken": { unless: /^no$/i, byDefault: "no", ...DAMAGED_TAIL },
+  "aof-load-corrupt-tail-max-size": { unless: /^0$/, byDefault: "0", ...DAMAGED_TAIL },
   "aof-timestamp-enabled": {
     unless: /^no$/i,
+    byDefault: "no",
     result: "the append-only files can't be truncated to a point in time",
     advice: "keep copies of the RDB file instead",
   },
   "tls-dh-params-file": {
     unless: /^$/,
+    byDefault: "",
     result: "there are no DHE ciphers",
     advice: "let the clients use ECDHE",
   },
   "tls-session-cache-timeout": {
     unless: /^300$/,
+    byDefault: "300",
     result: "clients may resume a session for longer",
     advice: "set tls-session-caching to no to prevent that",
   },
   "syslog-enabled": {
     unless: /^no$/i,
+    byDefault: "no",
     result: "nothing is sent to syslog",
     advice: "collect the standard output, or set logfile",
   },
   "hide-user-data-from-log": {
     unless: /^no$/i,
+    byDefault: "no",
     result: "the log may name keys",
     advice: "restrict who can read it",
   },
   "enable-debug-command": {
     unless: /^no$/i,
+    byDefault: "no",
     result: "DEBUG is refused",
     advice: "inspect the node with INFO instead",
   },
   "enable-module-command": {
     unless: /^no$/i,
+    byDefault: "no",
     result: "no module can be loaded",
     advice: "use scripts instead",
   },
   "enable-protected-configs": {
     unless: /^no$/i,
+    byDefault: "no",
     result: "CONFIG SET can't change dir or dbfilename",
     advice: "change them with a restart",
   },
-  "lua-enable-deprecated-api": { unless: /^no$/i, ...OLD_LUA },
-  "lua-enable-insecure-api": { unless: /^no$/i, ...OLD_LUA },
+  "lua-enable-deprecated-api": { unless: /^no$/i, byDefault: "no", ...OLD_LUA },
+  "lua-enable-insecure-api": { unless: /^no$/i, byDefault: "no", ...OLD_LUA },
 };
 
 /** These take several words, which may also be given as one quoted value. */
@@ -110,7 +126,7 @@ const LISTS: Readonly<Record<string, readonly [words: RegExp, expected: string]>
 };
 
 /** These take one text. The others take a number or a keyword, which has no spaces. */
-const TEXTS = new RegExp(
+export const TEXTS = new RegExp(
   "(file|cpulist|user)$|^(proc-title-template|ignore-warnings|syslog-ident|hash-seed|" +
     "availability-zone|debug-context)$",
 );

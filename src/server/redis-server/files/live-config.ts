@@ -10,7 +10,12 @@ import { REDIS_CLIENTS_MAX } from "../../serving/commands.ts";
 import type { ExtensionParts } from "../../serving/extension.ts";
 import { type Changes, isDirective, readChange } from "../config/changes.ts";
 import { scriptTimeoutOf } from "../config/limits.ts";
-import { ignoredParameters, scriptParameters, showSaveRules } from "../config/parameters.ts";
+import {
+  approximatedParameters,
+  ignoredParameters,
+  isIgnoredText,
+  showSaveRules,
+} from "../config/parameters.ts";
 import type { Values } from "../config/read.ts";
 import type { Saves } from "./saves.ts";
 import type { Syncs } from "./syncs.ts";
@@ -24,6 +29,7 @@ interface Parts extends Pick<ExtensionParts, "node" | "server" | "connections"> 
 
 export class LiveConfig implements Configuration {
   readonly has = isDirective;
+  readonly isText = isIgnoredText;
   readonly #parts: Parts;
   readonly #ignored: Record<string, string> = {};
 
@@ -32,11 +38,11 @@ export class LiveConfig implements Configuration {
   }
 
   get parameters(): Configuration["parameters"] {
-    const { values, saves, syncs, server } = this.#parts;
+    const { values, saves, syncs, node } = this.#parts;
     return {
       ...this.#ignored,
-      ...scriptParameters(server.scripts.parts.scriptTimeoutMs),
-      ...(values.maxmemory === 0 && { maxmemory: 0 }),
+      maxmemory: dataLimitOf(node.memory.limitBytes),
+      ...approximatedParameters(values),
       save: showSaveRules(saves.rules),
       appendfsync: syncs.mode,
     };

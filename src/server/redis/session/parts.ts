@@ -33,6 +33,8 @@ export interface Configuration {
   /** What CONFIG GET reports instead of the values of the start. */
   readonly parameters: Readonly<Record<string, string | number>>;
   has(name: string): boolean;
+  /** Whether every spelling of a value is a different value. */
+  isText(name: string): boolean;
   /** Returns a function that makes the change, and can't fail. */
   prepare(name: string, value: string, refuse: (reason: string) => never): () => void;
 }

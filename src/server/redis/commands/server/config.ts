@@ -5,6 +5,7 @@
 
 import { readRedisBytes } from "#base/bytes.ts";
 import { KvError } from "#base/errors.ts";
+import { REDIS_POLICIES } from "#base/eviction.ts";
 import { compileGlob } from "#base/glob.ts";
 import { EVENT_FLAGS, parseEventFlags } from "#core/contracts/requests/event-flags.ts";
 import { keylessCall } from "#core/contracts/requests/operations.ts";
@@ -23,8 +24,9 @@ import { atNode, inGroup } from "../toolkit/shapes.ts";
 import { policyOf, resetStatistics } from "./info.ts";
 
 const NOTIFY = "notify-keyspace-events";
-const SIZES = ["maxmemory", "proto-max-bulk-len"];
-const PATHS = /^(dir|unixsocket|.*(file|name))$/;
+const POLICY = "maxmemory-policy";
+const SIZES = /^maxmemory(-clients)?$|-(size|bytes|len|limit|value)$/;
+const PATHS = /^(unixsocket|.*(dir|file|name))$/;
 /** This partition is written last and answers reads, so an incomplete change never looks done. */
 const FIRST = 0;
 
@@ -58,7 +60,10 @@ export const CONFIG = inGroup("server", {
   },
 });
 
-function settingsOf({ server, database }: Client): Record<string, string | number> {
+type Settings = Record<string, string | number>;
+
+/** What every node reports, from the values that are in effect. */
+function effectiveOf({ server, database }: Client): Settings {
   const { memory } = server.service.status();
   return {
     save: "",
@@ -67,7 +72,7 @@ function settingsOf({ server, database }: Client): Record<string, string | numbe
     databases: DATABASES,
     timeout: server.clientLimits.idleSeconds,
     maxmemory: server.reportedBytes(memory?.limitBytes ?? 0),
-    "maxmemory-policy": policyOf(memory, database),
+    [POLICY]: policyOf(memory, database),
     maxclients: server.clientLimits.connectionsMax,
     "proto-max-bulk-len": server.maxValueBytes,
     port: server.port,
@@ -75,40 +80,50 @@ function settingsOf({ server, database }: Client): Record<string, string | numbe
     [NOTIFY]: server.notifier.localFlags,
     "slowlog-log-slower-than": Math.round(server.slowLog.thresholdMs * 1_000),
     "slowlog-max-len": SLOW_REQUESTS_KEPT,
-    ...server.redisParameters,
-    ...server.configuration?.()?.parameters,
   };
+}
+
+function settingsOf(client: Client): Settings {
+  const { redisParameters, configuration } = client.server;
+  const effective = effectiveOf(client);
+  const settings = { ...effective, ...redisParameters, ...configuration?.()?.parameters };
+  // The connection's database may be exempt from the policy.
+  if (effective[POLICY] === REDIS_POLICIES.none) settings[POLICY] = REDIS_POLICIES.none;
+  return settings;
 }
 
 /** Whether Redis would read `value` as the current one. */
 function isCurrent(name: string, value: string, current: string | number | undefined): boolean {
   if (current === undefined) return false;
   if (value === current) return true;
-  if (SIZES.includes(name)) return readRedisBytes(value) === current;
+  if (SIZES.test(name) && readRedisBytes(value) === Number(current)) return true;
   if (PATHS.test(name)) return value.replace(/(?<=.)\/$/, "") === current;
   const words = value.toLowerCase().trim().split(/\s+/);
-  return words.map((word) => word.replace(/^0+(?=\d+$)/, "")).join(" ") === String(current);
+  const plain = words.map((word) => word.replace(/^0+(?=\d+$)/, "")).join(" ");
+  return plain === String(current).toLowerCase();
 }
 
 async function get(args: Args, client: Client): Promise<Reply> {
-  const { protocol } = client;
-  const names = args.slice(2).map((arg) => arg.toLowerCase());
+  const asked = args.slice(2);
+  const names = asked.map((arg) => arg.toLowerCase());
   const settings = settingsOf(client);
   // Dashboards send `CONFIG GET *`, which must work without a leader.
   if (names.includes(NOTIFY)) settings[NOTIFY] = await atLeader(client, FIRST);
   const patterns = names.map((name) => compileGlob(name));
-  const asked = Object.entries(settings).filter(([name]) => patterns.some((fits) => fits(name)));
-  return map(protocol, Object.fromEntries(asked.map(([name, is]) => [name, bulk(String(is))])));
+  const found: Record<string, Reply> = {};
+  for (const [name, value] of Object.entries(settings)) {
+    const at = patterns.findIndex((fits) => fits(name));
+    // As in Redis, a name that is no glob comes back as the client wrote it.
+    if (at >= 0) found[names[at] === name ? (asked[at] as string) : name] = bulk(String(value));
+  }
+  return map(client.protocol, found);
 }
 
 /** Set-up scripts set what they rely on, so a read-only parameter accepts its current value. */
 async function set(args: Args, client: Client): Promise<Reply> {
   const configuration = client.server.configuration?.();
   const wanted = pairsOf(args, configuration);
-  const settings = new Map(Object.entries(settingsOf(client)));
-  const changed = [...wanted].filter(
-    ([name, value]) => name !== NOTIFY && !isCurrent(name, value, settings.get(name)),
-  );
+  const changed = changesIn(wanted, client);
   const changes = changed.map(([name, value]) => prepare(name, value, client));
   const letters = wanted.get(NOTIFY);
   // Only this change can still fail, so it comes first.
@@ -120,6 +135,18 @@ async function set(args: Args, client: Client): Promise<Reply> {
   const asked = Object.fromEntries(changed.map(([name]) => [name, shown[name] ?? "(not shown)"]));
   auditOf("CONFIG SET", client, asked)();
   return OK;
+}
+
+function changesIn(wanted: Map<string, string>, client: Client): [string, string][] {
+  const configuration = client.server.configuration?.();
+  const settings = new Map(Object.entries(settingsOf(client)));
+  // A node that shows the policy that it was given also accepts the one that it uses instead.
+  const isPolicy = (value: string) => isCurrent(POLICY, value, effectiveOf(client)[POLICY]);
+  return [...wanted].filter(([name, value]) => {
+    if (name === NOTIFY || (name === POLICY && !configuration && isPolicy(value))) return false;
+    const current = settings.get(name);
+    return configuration?.isText(name) ? value !== current : !isCurrent(name, value, current);
+  });
 }
 
 /** As in Redis, all names are checked before any value. */
