@@ -12,6 +12,7 @@ import { startRedisServer } from "../support/processes/redis-server.ts";
 import { hasReference, REFERENCES, type Reference } from "../support/processes/references.ts";
 import { has } from "../support/runner/needs.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
+import { launch } from "./files/in-process.ts";
 import { dial, hasRedis, portOf, redisNodes } from "./nodes.ts";
 import { times, Wire } from "./wire.ts";
 
@@ -71,6 +72,53 @@ test.if(hasRedis())("Redis reports the same counts", () =>
     expect(await infoOf(wire)).toMatchObject(EXPECTED);
   }),
 );
+
+/** The fields whose names depend on the data, the commands or the followers. */
+const LISTED = /^(db|slave)\d|^(cmd|error)stat_/;
+
+async function fieldsAt(wire: Wire): Promise<string[]> {
+  return Object.keys(await infoOf(wire)).filter((name) => !LISTED.test(name));
+}
+
+test.if(hasRedis())("INFO has the same fields in each role, with the names of Redis", async () => {
+  const expected = await fieldsAt(dial(leader));
+  const port = freePort();
+  const member = { KVNODE_PORT: `${port}`, KVNODE_MEMBERS: `127.0.0.1:${port}` };
+  const servers = [
+    [[], {}],
+    [["--save", ""], {}],
+    [["--appendonly", "yes"], {}],
+    [[], member],
+  ] as const;
+  for (const [flags, env] of servers) {
+    await using node = launch(directory(), [...flags], env);
+    await node.ready;
+    using wire = new Wire(node.port);
+    expect(await fieldsAt(wire)).toEqual(expected);
+    const inScript = await wire.ask("EVAL return(redis.call('INFO','persistence')) 0");
+    expect(inScript).toContain(`aof_enabled:${(await infoOf(wire)).aof_enabled}`);
+  }
+  expect(await fieldsAt(dial(follower))).toEqual(expected);
+  await withRedis(async (redis) => {
+    await redis.ask("CONFIG SET appendonly yes");
+    const known = await fieldsAt(redis);
+    const unknown = expected.filter((name) => !known.includes(name));
+    expect(unknown.filter((name) => !name.startsWith("kvnode_"))).toEqual([]);
+  });
+});
+
+test("used_memory_peak is the highest used_memory, and sizes are printed as in Redis", async () => {
+  await using node = launch(directory(), ["--save", ""]);
+  await node.ready;
+  using wire = new Wire(node.port);
+  await wire.ask(`SET large ${"x".repeat(300_000)}`);
+  const full = await infoOf(wire);
+  expect(full.used_memory_human).toMatch(/^29\d\.\d\dK$/);
+  await wire.ask("SET large x");
+  const emptied = await infoOf(wire);
+  expect(emptied.used_memory_human).toMatch(/^\d+B$/);
+  expect(emptied.used_memory_peak).toBe(full.used_memory);
+});
 
 /** The flags that kvnode reports, each with the commands for which it has its own rule. */
 const FLAGS: Record<string, RegExp | null> = {
@@ -326,4 +374,21 @@ test.if(has("redis-cli") && has("stdbuf"))("redis-cli --stat reads it", async ()
   const row = /^5 +[\d.]+M +\d+ +1 +\d+ \(\+\d+\) +\d+ *$/m;
   await waitUntil(() => row.test(stat.stdout()), { what: "a row of --stat" });
   expect(stat.stdout()).not.toContain("-922");
+});
+
+const CHANGES = "SET x 1|SET x 2|HSET h f v|DEL x h absent|SELECT 1|SET x 1|DEL x".split("|");
+
+test("every member counts the changes since its start", async () => {
+  const changesAt = async (node: GroupNode) => {
+    using wire = dial(node);
+    // This read waits for the follower to have every write.
+    await wire.ask("HLEN absent");
+    return Number((await infoOf(wire)).rdb_changes_since_last_save);
+  };
+  const before = await changesAt(follower);
+  expect(before).toBeGreaterThan(0);
+  expect(await changesAt(leader)).toBe(before);
+  await dial(follower).oneByOne(CHANGES);
+  expect(await changesAt(leader)).toBe(before + 7);
+  expect(await changesAt(follower)).toBe(before + 7);
 });

@@ -42,6 +42,8 @@ export class IndexedStore {
   recent: Recent | undefined;
   /** Set while keys are evicted by their use. */
   usage: KeyUsage | undefined;
+  /** See `Replica.takeChangedKeys`. */
+  changedKeys = 0;
   #tombstoneBytes = 0;
   #stored = 0;
   /** The sequence number of the last entry, and how many in a row have had it. */
@@ -173,13 +175,15 @@ export class IndexedStore {
 
   /** Counts a record, and indexes it if it is a tombstone or expires. */
   #addToIndexes(number: number, { sequence, expiresAtMs }: Entry): void {
+    const database = this.store.databaseOf(number);
+    if (database !== undefined) this.changedKeys += 1;
     if (this.records.isTombstone(number)) {
       this.tombstones.add(sequence, number);
       this.#tombstoneBytes += TOMBSTONE_BYTES + this.records.keyBytes(number);
       return;
     }
     this.#stored += 1;
-    this.live.add(number, expiresAtMs);
+    this.live.add(number, database, expiresAtMs);
     this.usage?.written(number);
   }
 

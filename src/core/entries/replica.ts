@@ -91,6 +91,13 @@ export class Replica {
     return this.#data.stored;
   }
 
+  /** Returns how many values and tombstones of client keys were stored since the last call. */
+  takeChangedKeys(): number {
+    const { changedKeys } = this.#data;
+    this.#data.changedKeys = 0;
+    return changedKeys;
+  }
+
   /** The highest sequence number ever stored, or 0. */
   get newest(): number {
     return this.#newest;

@@ -102,5 +102,7 @@ export function holdingOf(stored: StoredGroup): Holding {
   const { syncedEpoch: epoch, watermark, commitWatermark, partlyApplied = false } = record;
   replica.removals.keys.raise((record.rolledBack ?? record).watermark);
   replica.raiseHorizon(record.horizon ?? 0);
+  // The keys that were loaded are no changes.
+  replica.takeChangedKeys();
   return { epoch, replica, watermark, commitWatermark, partlyApplied };
 }

@@ -28,7 +28,7 @@ export interface ExtensionParts extends Pick<ProcessParts, "stopping" | "stop" |
   readonly node: Node;
   readonly server: Pick<
     RedisParts,
-    "service" | "libraries" | "maxValueBytes" | "budgets" | "clientLimits" | "scripts"
+    "service" | "libraries" | "maxValueBytes" | "budgets" | "clientLimits" | "scripts" | "transfers"
   >;
   readonly garbage: YoungGarbage;
   readonly onProgress?: ((progress: LoadProgress) => void) | undefined;

@@ -46,7 +46,7 @@ export interface LoadingPortOptions {
   readonly settings: GroupNodeSettings;
   readonly logger: Logger;
   readonly isMember: boolean;
-  /** What INFO reports as `aof_enabled`. */
+  /** What the INFO of a single node reports as `aof_enabled`. */
   readonly appendOnly: boolean;
 }
 
@@ -145,7 +145,7 @@ export class LoadingPort implements Disposable {
     const loadedBytes = Math.min(totalBytes, Math.round(this.#progress.loadedBytes));
     return {
       loading: 1,
-      aof_enabled: Number(this.#options.appendOnly),
+      ...(!this.#options.isMember && { aof_enabled: Number(this.#options.appendOnly) }),
       loading_start_time: Math.floor(this.#startedAtMs / 1_000),
       loading_total_bytes: totalBytes,
       loading_loaded_bytes: loadedBytes,

@@ -142,8 +142,15 @@ test("the port answers while a node loads its own data, alone or as a member", a
     using wire = await loggedIn(node.port);
     expect(await wire.ask("GET key0")).toBe(LOADING);
     expect(await wire.ask("ROLE")).toStartWith(env === member ? LOADING : "*3");
+    const during = await wire.ask("INFO");
+    expect(during).toContain(`kvnode_role:${env === member ? "follower" : "leader"}`);
+    expect(await wire.ask("CONFIG GET hz")).toEndWith(bulk("10"));
     await node.finish();
     expect(await wire.ask("GET key0")).toBe(bulk(VALUE));
+    const after = await wire.ask("INFO");
+    for (const kept of [/^(?!loading_|db|errorstat)\w+:/gm, /(aof_enabled|last_save_time):\d+/g]) {
+      expect(during.match(kept)).toEqual(after.match(kept));
+    }
   }
 });
 

@@ -57,6 +57,17 @@ async function stalledAt(port: number): Promise<Wire> {
   return wire;
 }
 
+/** The fields of INFO that backup tools check. */
+async function lastSaveAt(port: number) {
+  const info = `${await runCommands(port, [["INFO", "persistence"]])}`;
+  const field = (name: string) => new RegExp(`^rdb_${name}:(.*)\r`, "m").exec(info)?.[1];
+  return {
+    inProgress: field("bgsave_in_progress"),
+    status: field("last_bgsave_status"),
+    time: field("last_save_time"),
+  };
+}
+
 /** Undefined if the closing mark is missing. */
 async function fileFrom(wire: Wire): Promise<Buffer | undefined> {
   wire.socket.resume();
@@ -99,12 +110,23 @@ describe.if(hasRedis())("in a group,", () => {
     expect((await wire.oneByOne(lines)).at(-1)).toMatch(new RegExp(`^-ERR .*${advice}`));
   });
 
+  test("a refused BGSAVE counts as a failed save until a file has been sent", async () => {
+    const before = await lastSaveAt(portOf(follower));
+    expect(before).toEqual({ inProgress: "0", status: "ok", time: expect.any(String) });
+    using wire = dial(follower);
+    expect(await wire.ask("BGSAVE")).toStartWith("-ERR unknown command");
+    expect(await lastSaveAt(portOf(follower))).toEqual({ ...before, status: "err" });
+    expect(await backUp(portOf(follower))).toMatchObject({ code: 0 });
+    expect(await lastSaveAt(portOf(follower))).toEqual(before);
+  });
+
   test("a slow client gets the data of one moment, and no mark if the leader dies", async () => {
     await fillLarge(portOf(leader));
     using slow = await stalledAt(portOf(follower));
     const leaving = await stalledAt(portOf(follower));
     leaving.socket.destroy();
     await follower.until(() => logged(follower, "redis.rdb_unsent").length === 1);
+    expect(await lastSaveAt(portOf(follower))).toMatchObject({ inProgress: "1", status: "ok" });
     using failing = await stalledAt(portOf(follower));
     await runCommands(portOf(follower), [["FLUSHALL"], ["SET", "later", 1]]);
 
@@ -114,7 +136,15 @@ describe.if(hasRedis())("in a group,", () => {
     expect(sizes).toEqual(times(LARGE.keys, () => LARGE.bytes));
     await leader.stop("SIGKILL");
     expect(await fileFrom(failing)).toBeUndefined();
+    expect(await lastSaveAt(portOf(follower))).toMatchObject({ inProgress: "0", status: "err" });
   });
+});
+
+test.if(hasRedis())("a node that has yet to join its group reports the failed backup", async () => {
+  const node = nodes.start({ ROLE: "follower", REPLICATION_TIMEOUT: "100ms" });
+  await node.until(() => node.stdout().includes("node.started"));
+  expect(await backUp(portOf(node))).toMatchObject({ code: 1 });
+  expect(await lastSaveAt(portOf(node))).toMatchObject({ inProgress: "0", status: "err" });
 });
 
 describe.if(hasRedis() && hasReference("Valkey"))("kvnode redis-server", () => {
@@ -127,6 +157,8 @@ describe.if(hasRedis() && hasReference("Valkey"))("kvnode redis-server", () => {
     for (const { path } of backups) expect(readRdbFile(path).records).toHaveLength(1);
     expect(await loadedBy(program, await backUp(node.port))).toEqual(expected);
     expect(readdirSync(path)).toEqual(names);
+    const time = `${await node.ask("LASTSAVE")}`;
+    expect(await lastSaveAt(node.port)).toEqual({ inProgress: "0", status: "ok", time });
 
     const fields = times(5_000, (at) => [`f${at}`, "v"]).flat();
     await runCommands(node.port, [["HSET", "h", ...fields], "HPERSIST h FIELDS 1 f".split(" ")]);
@@ -181,7 +213,10 @@ test.if(hasRedis() && hasReference("Redis 8") && hasReference("Valkey"))(
     for (const token of Object.values(tokens).filter((it) => it !== tokens.admin)) {
       const refusal = { code: 1, stderr: expect.stringContaining("NOPERM") };
       expect(await backUpWith(token)).toMatchObject(refusal);
+      using other = dial(node, { ca: authority.cert });
+      await other.oneByOne(["BGSAVE", `AUTH ${token}`, "BGSAVE"]);
     }
+    expect(await wire.ask("INFO persistence")).toContain("rdb_last_bgsave_status:ok");
   },
 );
 
@@ -191,6 +226,7 @@ test.if(LONG_SUITE && hasRedis())("a partitioned cluster names the command to us
   const { code, stderr, path } = await backUp(portOf(workers[0]));
   expect({ code, files: readdirSync(dirname(path)) }).toEqual({ code: 1, files: [] });
   expect(stderr).toContain("kvnode export");
+  expect(await lastSaveAt(portOf(workers[0]))).toMatchObject({ inProgress: "0", status: "err" });
   using wire = dial(workers[0]);
   expect(await wire.ask("REPLICAOF NO ONE")).toStartWith("-ERR The controller chooses");
 });

@@ -25,6 +25,8 @@ test("a rule counts the writes of both ports, and INFO describes its save", asyn
   expect(await node.ask("LASTSAVE")).toBeGreaterThan(startedAt);
   expect(await node.info("rdb_changes_since_last_save")).toBe("0");
   expect(await node.info("aof_enabled")).toBe("0");
+  await node.ask("CONFIG RESETSTAT");
+  expect(await node.info("rdb_saves")).toBe("0");
   expect((await node.stop()).stdout.match(/redis.files_saved/g)).toHaveLength(1);
 });
 

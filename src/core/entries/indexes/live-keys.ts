@@ -90,8 +90,8 @@ export class LiveKeys {
     }
   }
 
-  add(number: number, expiresAtMs: number | undefined): void {
-    const database = this.#store.databaseOf(number);
+  /** `database` is undefined for an internal key. */
+  add(number: number, database: number | undefined, expiresAtMs: number | undefined): void {
     if (database === undefined) this.#countInternal(number, 1);
     else this.#countKey(database, number, expiresAtMs, 1);
     const { records } = this.#store;

@@ -92,6 +92,7 @@ export class Memory {
   readonly #replicas: () => readonly Replica[];
   readonly #databases: readonly number[] | undefined;
   #dataBytes = 0;
+  #dataBytesMax = 0;
   /** An estimate of the evictable part of `dataBytes`, as of the last tick. */
   #cacheBytes = 0;
   #refusedAtTick = 0;
@@ -148,6 +149,11 @@ export class Memory {
   /** The estimate of the whole process's memory. */
   get usedBytes(): number {
     return limitFor(this.#dataBytes);
+  }
+
+  /** The highest `usedBytes` so far. */
+  get peakBytes(): number {
+    return limitFor(this.#dataBytesMax);
   }
 
   /** The memory that one request may use while it runs. */
@@ -211,6 +217,7 @@ export class Memory {
   /** Records that a group's replicas have grown, or shrunk if `bytes` is negative. */
   add(bytes: number): void {
     this.#dataBytes += bytes;
+    if (this.#dataBytes > this.#dataBytesMax) this.#dataBytesMax = this.#dataBytes;
     this.full = this.#dataBytes >= this.dataLimitBytes;
   }
 

@@ -10,6 +10,7 @@ import type { Args } from "../../redis/resp/parser.ts";
 import { fail, integer, type Reply, ReplyError } from "../../redis/resp/reply.ts";
 import type { Client, NodeCommand } from "../../redis/session/client.ts";
 import { findAppendOnly } from "../../redis-aof/find.ts";
+import { STARTED_AT_SECONDS } from "../../serving/gauges.ts";
 import { LoadingPort, type LoadingPortOptions } from "../../serving/loading-port.ts";
 import { freeSocket } from "../../serving/peer-node.ts";
 import type { FileSettings } from "../file-settings.ts";
@@ -45,7 +46,7 @@ const COMMANDS = inGroup("server", {
   save: row(1, refuse),
   bgsave: row(-1, refuse),
   bgrewriteaof: row(1, refuse),
-  lastsave: { ...row(1, lastSave), fast: true },
+  lastsave: { ...row(1, () => integer(STARTED_AT_SECONDS)), fast: true },
   shutdown: row(-1, shutDown),
 });
 
@@ -60,11 +61,6 @@ function row(arity: number, run: NodeCommand["run"]) {
 
 function refuse(): never {
   throw new ReplyError(LOADING);
-}
-
-/** As in Redis, the start counts as a save. */
-function lastSave(): Reply {
-  return integer(Math.floor(performance.timeOrigin / 1_000));
 }
 
 /** As in Redis, it saves nothing, whatever its options are. */

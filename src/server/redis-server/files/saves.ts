@@ -4,6 +4,7 @@ import { FLUSH_KEY } from "#core/entries/flush-marks.ts";
 import type { Write } from "#core/entries/formats/entry.ts";
 import { isInternal, isLibraryKey } from "#core/entries/keys/internal-keys.ts";
 import type { ExtensionParts } from "../../serving/extension.ts";
+import { STARTED_AT_SECONDS } from "../../serving/gauges.ts";
 import {
   DEFAULT_SAVE_RULES,
   type FileSettings,
@@ -79,7 +80,8 @@ export class Saves {
   }
 
   get lastSave(): number {
-    return Math.floor(this.#history.rdb.savedAtMs / 1_000);
+    const { count, savedAtMs } = this.#history.rdb;
+    return count === 0 ? STARTED_AT_SECONDS : Math.floor(savedAtMs / 1_000);
   }
 
   /** Whether `kvnode member add` has made this node a member, whose writes come from anywhere. */
@@ -228,6 +230,7 @@ export class Saves {
       const seconds = Math.round(elapsedMs / 1_000);
       const saved = { status: "ok", seconds, changes, savedAtMs: Date.now() };
       for (const it of histories) Object.assign(it, saved, { count: it.count + 1 });
+      if (formats.includes("rdb")) this.#parts.server.transfers.forgetLast();
       this.#retry = { atMs: 0, pauseMs: RETRY_MS.first };
       logger.info("redis.files_saved", { formats: formats.join(), bytes, elapsedMs });
       return undefined;

@@ -15,6 +15,7 @@ import { admit, isPointless } from "./admit.ts";
 import { block } from "./blocked.ts";
 import { awaitJoining, hold, isEarly } from "./level-wait.ts";
 import { merge } from "./merge.ts";
+import { noteRefusedSave } from "./refused-saves.ts";
 import { track } from "./tracked.ts";
 
 /** Detects an HTTP request, whose body a web page could fill with commands. */
@@ -134,6 +135,7 @@ function refuse(args: Args | Error, client: Client, error: unknown): Reply {
   const name = args instanceof Error ? "" : (args[0] ?? "");
   client.quits ||= error instanceof ProtocolError || OF_HTTP.test(name);
   if (OF_HTTP.test(name)) return "";
+  noteRefusedSave(name, error, client);
   // A PUBLISH that could reach no other node.
   if (error instanceof ReplyError && error.message.startsWith("TRYAGAIN")) client.writeRefused();
   if (client.queue !== undefined) {

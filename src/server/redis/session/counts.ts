@@ -30,8 +30,9 @@ export class Counts {
   readonly errors = new Map<string, number>();
   /** INFO's totals at the last CONFIG RESETSTAT. The metrics share them, so they keep growing. */
   atReset: Readonly<Record<string, number>> = {};
-  /** The rate of commands between the last two calls of `sample`. */
-  rate = { perSecond: 0, commands: 0, atMs: 0 };
+  /** The growth of these totals between the last two calls of `sample`. */
+  readonly perSecond = { commands: 0, receivedBytes: 0, sentBytes: 0 };
+  readonly #sampled = { ...this.perSecond, atMs: 0 };
 
   addCalls(name: string, calls: number, ms: number): void {
     const total = this.#totalOf(name);
@@ -52,9 +53,13 @@ export class Counts {
   }
 
   sample(atMs: number): void {
-    const { commands, rate } = this;
-    const perMs = Math.max(0, commands - rate.commands) / (atMs - rate.atMs);
-    this.rate = { perSecond: Math.round(1_000 * perMs), commands, atMs };
+    const sampled = this.#sampled;
+    for (const name of ["commands", "receivedBytes", "sentBytes"] as const) {
+      const perMs = Math.max(0, this[name] - sampled[name]) / (atMs - sampled.atMs);
+      this.perSecond[name] = Math.round(1_000 * perMs);
+      sampled[name] = this[name];
+    }
+    sampled.atMs = atMs;
   }
 
   #totalOf(name: string) {

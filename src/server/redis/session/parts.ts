@@ -21,11 +21,24 @@ import type { Counts } from "./counts.ts";
 import type { Cursors } from "./cursors.ts";
 import type { HolderCounts } from "./holder-counts.ts";
 import type { RdbSource } from "./rdb-source.ts";
+import type { RdbTransfers } from "./rdb-transfers.ts";
 
 export interface LoadingState {
   readonly isMember: boolean;
   /** The fields of INFO persistence. */
   info(): Readonly<Record<string, string | number>>;
+}
+
+export interface Gauges {
+  /** The Unix time at which the process started. */
+  readonly startedAtSeconds: number;
+  /** How often the node has stored or deleted a client's key since then. */
+  changedKeys(): number;
+  /** The memory of the keys and their indexes. */
+  dataBytes(): number;
+  /** The highest estimate of the process's memory so far. */
+  peakBytes(): number;
+  hasStorageFailed(): boolean;
 }
 
 /** The parameters of a node on which CONFIG SET can change them. Names are in lower case. */
@@ -52,6 +65,8 @@ export interface LeaderCommandParts {
   readonly tracking: Tracking;
   readonly discovery: Discovery;
   readonly counts: Counts;
+  readonly gauges: Gauges;
+  readonly transfers: RdbTransfers;
   readonly holderCounts: HolderCounts;
   readonly stalls: ReadStalls;
   readonly clock: ProcessClock;

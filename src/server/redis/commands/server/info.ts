@@ -15,7 +15,9 @@ import { isConfined } from "../../../security/scope.ts";
 import type { Args } from "../../resp/parser.ts";
 import { array, bulk, OK, type Reply, verbatim } from "../../resp/reply.ts";
 import type { NodeSession } from "../../session/client.ts";
+import type { Counts } from "../../session/counts.ts";
 import { atNode, inGroup } from "../toolkit/shapes.ts";
+import { persistenceOf } from "./info-persistence.ts";
 
 const EVERY_SECTION = ["all", "everything"];
 const RUN_ID = randomBytes(20).toString("hex");
@@ -52,14 +54,19 @@ function info(args: Args, client: NodeSession): Reply {
   return verbatim(client.protocol, sections.join("\r\n"));
 }
 
+function wallClockMs(): number {
+  return Date.now();
+}
+
 function time(): Reply {
-  const nowMs = Date.now();
+  const nowMs = wallClockMs();
   return array([Math.floor(nowMs / 1_000), (nowMs % 1_000) * 1_000].map(String).map(bulk));
 }
 
 type Fields = Readonly<Record<string, string | number>>;
 
 const SECONDS_A_DAY = 86_400;
+const UNITS = ["B", "K", "M", "G", "T", "P"];
 
 /**
  * The sections of INFO, by heading. Each field has the meaning that it has in Redis; one that
@@ -68,6 +75,7 @@ const SECONDS_A_DAY = 86_400;
  */
 function sectionsOf({ server, token, database }: NodeSession): Readonly<Record<string, Fields>> {
   const uptime = Math.floor(process.uptime());
+  const { aof_enabled = Number(server.durable) } = server.persistence?.() ?? {};
   const ofHandshakes = {
     Server: {
       redis_version: REDIS_VERSION,
@@ -77,7 +85,7 @@ function sectionsOf({ server, token, database }: NodeSession): Readonly<Record<s
       uptime_in_seconds: uptime,
       uptime_in_days: Math.floor(uptime / SECONDS_A_DAY),
     },
-    Persistence: { loading: 0, aof_enabled: Number(server.durable), ...server.loading?.info() },
+    Persistence: { loading: 0, aof_enabled, ...server.loading?.info() },
     Replication: { role: "master" },
     Cluster: { cluster_enabled: 0 },
   };
@@ -85,11 +93,10 @@ function sectionsOf({ server, token, database }: NodeSession): Readonly<Record<s
   const { service, clients, counts, channels, clientLimits, tracking } = server;
   const status = service.status();
   const stalls = server.stalls();
-  const { refusedWrites = 0, ...totals } = sinceReset(totalsOf(server, status), counts.atReset);
+  const { refusedWrites, ...totals } = sinceReset(totalsOf(server, status), counts.atReset);
   // A leader also counts the writes that it refused for HTTP clients and other nodes.
   const errors = new Map(counts.errors);
   if (refusedWrites > (errors.get("OOM") ?? 0)) errors.set("OOM", refusedWrites);
-  const { user, system } = process.cpuUsage();
   return {
     Server: {
       ...ofHandshakes.Server,
@@ -97,6 +104,8 @@ function sectionsOf({ server, token, database }: NodeSession): Readonly<Record<s
       arch_bits: 64,
       process_id: process.pid,
       run_id: RUN_ID,
+      server_time_usec: 1_000 * wallClockMs(),
+      executable: process.execPath,
     },
     Clients: {
       connected_clients: clients.size,
@@ -106,29 +115,19 @@ function sectionsOf({ server, token, database }: NodeSession): Readonly<Record<s
       pubsub_clients: [...clients.values()].filter((one) => one.subscriber?.count).length,
     },
     Memory: memory(status, server, database),
-    Persistence: {
-      ...ofHandshakes.Persistence,
-      // In Redis too, a replica that loads a snapshot this way still serves its old data.
-      async_loading: Number(status.rebuilding ?? false),
-      rdb_bgsave_in_progress: 0,
-      aof_rewrite_in_progress: 0,
-      ...(status.durable && { kvnode_appendfsync: "always" }),
-      ...server.persistence?.(),
-      ...(status.storageFailed !== undefined && {
-        aof_last_write_status: status.storageFailed ? "err" : "ok",
-      }),
-      ...(status.durable &&
-        status.disk && {
-          kvnode_commit_usec: Math.round(1_000 * status.disk.commitMs),
-          kvnode_disk_slow: Number(status.disk.slow),
-        }),
-    },
+    Persistence: sinceReset(persistenceOf(server, status), counts.atReset),
     Stats: {
       ...totals,
       total_error_replies: errors.values().reduce((sum, count) => sum + count, 0),
-      instantaneous_ops_per_sec: counts.rate.perSecond,
+      instantaneous_ops_per_sec: counts.perSecond.commands,
+      instantaneous_input_kbps: (counts.perSecond.receivedBytes / 1_024).toFixed(2),
+      instantaneous_output_kbps: (counts.perSecond.sentBytes / 1_024).toFixed(2),
       pubsub_channels: channels.local.channel.size,
       pubsub_patterns: channels.local.pattern.size,
+      pubsubshard_channels: channels.local.shard.size,
+      // A node saves without a child process.
+      latest_fork_usec: 0,
+      total_forks: 0,
       tracking_total_keys: tracking.table.keys.size,
       tracking_total_items: tracking.table.items,
       tracking_total_prefixes: tracking.table.prefixes.size,
@@ -137,7 +136,8 @@ function sectionsOf({ server, token, database }: NodeSession): Readonly<Record<s
       kvnode_longest_stall_usec: 1_000 * stalls.longestMs,
     },
     Replication: replication(status, server),
-    CPU: { used_cpu_sys: (system / 1e6).toFixed(6), used_cpu_user: (user / 1e6).toFixed(6) },
+    CPU: cpu(),
+    Modules: {},
     Commandstats: commandStats(server),
     Errorstats: Object.fromEntries(
       errors.entries().map(([code, count]) => [`errorstat_${code}`, `count=${count}`]),
@@ -147,16 +147,15 @@ function sectionsOf({ server, token, database }: NodeSession): Readonly<Record<s
   };
 }
 
-type Totals = Readonly<Record<string, number>>;
-
-/** The figures that CONFIG RESETSTAT sets to zero. */
-function totalsOf({ counts }: NodeSession["server"], { memory }: NodeStatus): Totals {
+/** The figures of INFO stats that CONFIG RESETSTAT sets to zero. */
+function totalsOf({ counts, transfers }: NodeSession["server"], { memory }: NodeStatus) {
   return {
     total_connections_received: counts.connections,
     total_commands_processed: counts.commands,
     total_net_input_bytes: counts.receivedBytes,
     total_net_output_bytes: counts.sentBytes,
     rejected_connections: counts.refused,
+    sync_full: transfers.count,
     expired_keys: memory?.expiredKeys ?? 0,
     evicted_keys: memory?.evictedKeys ?? 0,
     keyspace_hits: counts.hits,
@@ -165,13 +164,18 @@ function totalsOf({ counts }: NodeSession["server"], { memory }: NodeStatus): To
   };
 }
 
-function sinceReset(totals: Totals, atReset: Totals): Totals {
-  const since = Object.entries(totals).map(([name, total]) => [name, total - (atReset[name] ?? 0)]);
-  return Object.fromEntries(since);
+function sinceReset<All extends Fields>(fields: All, atReset: Counts["atReset"]): All {
+  const since = Object.entries(atReset)
+    .filter(([name]) => name in fields)
+    .map(([name, total]) => [name, Number(fields[name]) - total]);
+  return { ...fields, ...Object.fromEntries(since) };
 }
 
 export function resetStatistics(_: Args, { server }: NodeSession): Reply {
-  server.counts.atReset = totalsOf(server, server.service.status());
+  const status = server.service.status();
+  const { rdb_saves, aof_rewrites, aof_delayed_fsync } = persistenceOf(server, status);
+  const totals = totalsOf(server, status);
+  server.counts.atReset = { ...totals, rdb_saves, aof_rewrites, aof_delayed_fsync };
   server.counts.byCommand.clear();
   server.counts.errors.clear();
   return OK;
@@ -182,12 +186,14 @@ function memory(node: NodeStatus, server: NodeSession["server"], database: numbe
   const { memory: status, tombstones = 0, tombstoneBytes = 0 } = node;
   const resident = residentBytes();
   const used = status?.usedBytes ?? resident;
-  const peak = Math.max(used, resident, 1_024 * process.resourceUsage().maxRSS);
+  const peak = Math.max(used, server.gauges.peakBytes());
   return {
     ...withHuman("used_memory", server.reportedBytes(used)),
     ...withHuman("used_memory_rss", resident),
-    ...withHuman("used_memory_peak", peak),
+    ...withHuman("used_memory_peak", server.reportedBytes(peak)),
+    used_memory_dataset: server.gauges.dataBytes(),
     ...withHuman("total_system_memory", os.totalmem()),
+    number_of_cached_scripts: server.scripts.cache.size,
     ...withHuman("maxmemory", server.reportedBytes(status?.limitBytes ?? 0)),
     maxmemory_policy: policyOf(status, database),
     mem_fragmentation_ratio: (resident / used).toFixed(2),
@@ -197,8 +203,20 @@ function memory(node: NodeStatus, server: NodeSession["server"], database: numbe
 }
 
 function withHuman(name: string, bytes: number): Fields {
-  const [unit, letter] = bytes < 2 ** 30 ? [2 ** 20, "M"] : [2 ** 30, "G"];
-  return { [name]: bytes, [`${name}_human`]: `${(bytes / unit).toFixed(2)}${letter}` };
+  const power = UNITS.findLastIndex((_, at) => at === 0 || bytes >= 1_024 ** at);
+  const amount = (bytes / 1_024 ** power).toFixed(power === 0 ? 0 : 2);
+  return { [name]: bytes, [`${name}_human`]: amount + UNITS[power] };
+}
+
+function cpu(): Fields {
+  const { user, system } = process.cpuUsage();
+  const seconds = (microseconds: number) => (microseconds / 1e6).toFixed(6);
+  return {
+    used_cpu_sys: seconds(system),
+    used_cpu_user: seconds(user),
+    used_cpu_sys_children: seconds(0),
+    used_cpu_user_children: seconds(0),
+  };
 }
 
 /** It describes one database, because queue libraries warn unless it is `noeviction`. */
@@ -211,7 +229,7 @@ export function policyOf(status: MemoryStatus | undefined, database: number): st
  * Redisson sends WAIT for `connected_slaves`, so it counts the followers that WAIT can. Lettuce
  * connects to those that are listed. Offsets are sequence numbers, not bytes.
  */
-function replication(status: NodeStatus, { discovery }: NodeSession["server"]): Fields {
+function replication(status: NodeStatus, { discovery, loading }: NodeSession["server"]): Fields {
   const counted = status.followers.filter((one) => one.connected && one.synced && !one.learner);
   const listed = counted.flatMap(({ address, watermark, lagMs }) => {
     const at = discovery.endpointOf(address);
@@ -224,7 +242,8 @@ function replication(status: NodeStatus, { discovery }: NodeSession["server"]): 
     connected_slaves: counted.length,
     ...Object.fromEntries(listed.map((line, at) => [`slave${at}`, line])),
     master_repl_offset: status.watermark,
-    kvnode_role: status.role,
+    // The empty node that answers during a load leads only itself.
+    kvnode_role: loading?.isMember ? "follower" : status.role,
   };
 }
 

@@ -35,15 +35,20 @@ export class RdbTransfer {
   async run(scope: RdbScope): Promise<Reply> {
     const { server, controls, address: client } = this.#client;
     const mark = randomBytes(20).toString("hex");
+    using _ = server.transfers.begin();
     try {
       await this.#sendFile(scope, mark);
     } catch (error) {
+      // As in Redis, a client that leaves or stops reading is no failure of the server.
+      const { ended, admitted } = this.#client;
+      if (admitted && !ended && !controls.hasUnsent) server.transfers.hasFailed = true;
       if (!(error instanceof ReplyError || error instanceof KvError)) throw error;
       server.logger.warn("redis.rdb_unsent", { client, reason: error.message });
       if (this.#sentBytes === 0) throw error;
       controls.kill();
       return "";
     }
+    server.transfers.hasFailed = false;
     server.logger.info("redis.rdb_sent", { client, bytes: this.#sentBytes });
     this.#client.quits = true;
     return mark;

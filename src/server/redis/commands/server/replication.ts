@@ -95,6 +95,7 @@ function checkSync(_: Args, client: Client): void {
   const { isRdbOnly, readsMarks } = WISHES.get(client) ?? {};
   if (queue !== undefined) fail("Command not allowed inside a transaction");
   if (server.service.partitioned !== undefined) {
+    if (isRdbOnly) server.transfers.hasFailed = true;
     fail(
       "A partitioned cluster sends no RDB file; use `kvnode export dump.rdb` or `kvnode backup`.",
     );
