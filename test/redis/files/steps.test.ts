@@ -6,6 +6,7 @@ import { basename, join, relative } from "node:path";
 import { randomBelow } from "#base/random.ts";
 import { systemClock } from "#base/scheduling/system-clock.ts";
 import type { TimeSlice } from "#base/scheduling/time-slice.ts";
+import { Journal } from "#core/replication/resources/journal.ts";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 import { findAppendOnly } from "#server/redis-aof/find.ts";
 import { disk } from "#server/redis-server/files/disk.ts";
@@ -278,4 +279,20 @@ test("a kill right after a save keeps the later writes, although the watermark l
   await using restarted = await start(killed);
   expect(await restarted.ask("GET count")).toBe("41");
   expect(restarted.events()).not.toContain("redis.data_mismatched");
+});
+
+test("a stop keeps the data directory, although it drops an uncommitted expiry", async () => {
+  const directory = newDirectory();
+  await using node = await start(directory);
+  const clock = spyOn(performance, "now").mockReturnValue(performance.now());
+  for (const command of ["SET lasting 1", "SET brief 1 PX 1"]) await node.ask(command);
+  // The node gets no further commit, as if it stopped in the turn in which the key expires.
+  spyOn(Journal.prototype, "schedule").mockReturnValue();
+  clock.mockRestore();
+  await waitUntil(async () => `${await node.ask("INFO stats")}`.includes("expired_keys:1"));
+  await node.stop();
+  mock.restore();
+  await using restarted = await start(directory);
+  expect(await restarted.ask("KEYS *")).toEqual(["lasting"]);
+  expect(foldersIn(directory, "kvnode-data-")).toEqual([]);
 });

@@ -3,7 +3,7 @@
 export interface Label {
   /** A random ID of the node's run, in hexadecimal digits. */
   readonly run: string;
-  /** The sequence number of the newest write in the save. */
+  /** The sequence number of the newest committed write in the save. */
   readonly sequence: number;
   readonly unixMs: number;
 }

@@ -42,7 +42,9 @@ export async function save(parts: SaveParts): Promise<number> {
   signal.throwIfAborted();
   const originMs = clockOriginOf(leader);
   using snapshot = new Snapshot(leader.replica, originMs);
-  const sequence = leader.replica.newest;
+  // A stop drops the uncommitted writes of expiry and other background work. If the label counted
+  // them, the next start would take the data directory for an outdated copy.
+  const sequence = Math.min(leader.replica.newest, leader.commitWatermark);
   const auxiliary = toFields({ run: ledger.contents.run ?? "0", sequence, unixMs: Date.now() });
   const draftOf = (path: string) => draftPathOf(files, path);
   const pathsOf = ({ path, texts }: Target) => [path, ...texts.keys()];
