@@ -186,6 +186,7 @@ export const EXTENDED = [
   "test/upgrade/rolling.test.ts",
   "test/upgrade/scans.test.ts",
   "test/upgrade/stored-data.test.ts",
+  "test/upgrade/way-back.test.ts",
 ];
 
 /** The helper through which tests start real nodes. */

@@ -19,7 +19,7 @@ import { OK } from "#server/redis/resp/reply.ts";
 import type { Session } from "#server/redis/session/client.ts";
 
 const FACTS = { summary: "A trial.", since: "7.4.0", level: FEATURE_LEVEL_MIN };
-/** To a group, this is what the newest level is to one that has a node of the previous release. */
+/** To a group, this is what the newest level is to one that has a node of an older level. */
 const LEVEL_AHEAD = FEATURE_LEVEL_MAX + 1;
 
 const unchecked = (key: string) => key;

@@ -126,7 +126,7 @@ test.each(["put", "HSETEX"])("a run with fields notices a TTL that %s shortens",
   expect(ruleAfter(trial, 10_000)).toBe("expiry");
 });
 
-describe("an upgrade from the previous release", () => {
+describe("an upgrade from an older release", () => {
   const group = aloneRun("opted-out" as const, FAULTS, { keepsTrace: true });
   const cluster = aloneRun("crash-is-noticed" as const, CLUSTER_FAULTS, { keepsTrace: true });
   const runGroup = (oldSlots: number[], sabotage: Sabotage = {}) =>

@@ -80,7 +80,7 @@ export interface RunParameters<Fault extends string = string> {
   readonly pendingBytes: number;
   /** The maximum deviation of a process's clock speed, as a fraction. */
   readonly clockDrift: number;
-  /** The machines that start with the previous release; see upgrades.ts. */
+  /** The machines that start with an older release; see upgrades.ts. */
   readonly oldSlots: readonly number[];
   readonly limits: LimitParameters;
   readonly network: NetworkParameters;

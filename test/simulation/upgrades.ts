@@ -1,5 +1,5 @@
 /**
- * Rolling upgrades. In some runs, machines start with the previous release, which is this build
+ * Rolling upgrades. In some runs, machines start with an older release, which is this build
  * with a lower limit on the feature level, and are upgraded one by one.
  */
 import { FEATURE_LEVEL_MAX } from "#core/contracts/protocol/protocol.ts";
@@ -16,7 +16,7 @@ const RETRY_EVERY_MS = 200;
 /** The time limit for the level to reach all nodes after the last upgrade. */
 const RAISED_WITHIN_MS = 30_000;
 
-/** The slots of the machines that start with the previous release: some, in 15% of the runs. */
+/** The slots of the machines that start with the older release: some, in 15% of the runs. */
 export function drawOldSlots(seed: number, machines: number): number[] {
   const random = createStream(seed, "previous release");
   if (chance(random, 0.85)) return [];
@@ -43,7 +43,7 @@ interface Restarts {
 export class Upgrades {
   readonly #world: UpgradedWorld;
   readonly #isMember: (machine: Machine) => boolean;
-  /** The slots whose next process runs the previous release. */
+  /** The slots whose next process runs the older release. */
   readonly #old: Set<number>;
   /** The slots that have not run this release yet. */
   readonly #awaited: Set<number>;

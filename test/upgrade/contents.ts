@@ -12,8 +12,8 @@ import { SAMPLES } from "./samples.ts";
 const TTL_ERROR_MS = 5_000;
 /** Release 0.1 stores its commit watermark with the first entry after this interval. */
 const WATERMARK_EVERY_MS = 100;
-/** The prefix of the writes that make it do so. Their own versions may change. */
-const FILLER = "filler-";
+/** Listings leave out keys with this prefix, such as those of the writes that make 0.1 do so. */
+export const FILLER = "filler-";
 /** Enough keys to reach each partition. */
 const KEYS = Array.from({ length: 40 }, (_, index) => `key${index}`);
 
@@ -62,13 +62,13 @@ export class Contents {
     }
   }
 
-  /** Also reads each sample at each node, and retries its idempotent write. */
-  async check(fleet: Fleet): Promise<void> {
+  /** Also reads each sample at each of these nodes, and retries its idempotent write. */
+  async check(fleet: Fleet, places = fleet.replicas): Promise<void> {
     await this.checkListing(fleet);
     const entry = await fleet.entry();
     for (const [name, version] of this.#samples) {
       const check = (at: Place) => SAMPLES[version].check(endpointOf(at, version), name, entry);
-      await Promise.all(fleet.replicas.map(check));
+      await Promise.all(places.map(check));
     }
     // The checks of some samples write.
     await this.#list(entry);

@@ -42,6 +42,17 @@ export function placeOf(id: string, storage: Storage, env: Env): Place {
   return { id, url: `http://127.0.0.1:${port}`, redisPort, env: { ...own, ...env } };
 }
 
+/** A node without peers. */
+export function singleOf(env: Env = {}): Fleet {
+  return newFleet([placeOf("single", "on disk", { WRITE_QUORUM: "0", ...env })]);
+}
+
+/** The same nodes under `kvnode redis-server`. */
+export function underRedisServer({ places }: Fleet, appendonly: "yes" | "no"): Fleet {
+  const redisFlags = ["--bind", "127.0.0.1", "--appendonly", appendonly];
+  return newFleet(places.map((place) => ({ ...place, redisFlags })));
+}
+
 /** A designated leader and two followers. */
 export function groupOf(storage: Storage, env: Env = { WRITE_QUORUM: "1" }): Fleet {
   const followers = ["follower1", "follower2"].map((id) => {

@@ -15,7 +15,7 @@ import { waitUntil } from "../support/runner/wait-until.ts";
 import { Contents } from "./contents.ts";
 import { fleetFor, type Kind, newDirectory, useFleets } from "./deployments.ts";
 import type { Fleet, Place } from "./fleet.ts";
-import { commandOf, LEVELS, PREVIOUS, TOO_OLD, useReleases } from "./releases.ts";
+import { commandOf, LEVELS, OLDEST_PEER, TOO_OLD, useReleases } from "./releases.ts";
 
 const KILLS_MS = 300_000;
 const random = createSeededRandom(SEED);
@@ -57,13 +57,13 @@ async function tryOldRelease(fleet: Fleet, place: Place, version: Version): Prom
   await fleet.end(place, "SIGKILL");
 }
 
-const isAvailable = useReleases(["0.1", TOO_OLD, PREVIOUS]);
+const isAvailable = useReleases(["0.1", TOO_OLD, OLDEST_PEER]);
 
 describe.if(isAvailable)("a kill during the first start loses nothing", () => {
   const cases: [Kind, Version, string][] = [
     ["group", TOO_OLD, "node1"],
     ["group", "0.1", "leader"],
-    ["group", PREVIOUS, "node2"],
+    ["group", OLDEST_PEER, "node2"],
     ["cluster", TOO_OLD, "w1"],
     ["cluster", TOO_OLD, "controller"],
   ];
@@ -112,8 +112,8 @@ describe.if(isAvailable)("a kill during the first start loses nothing", () => {
       await fleet.end(place);
       const startedAtMs = performance.now();
       const first = fleet.start(place, KVNODE_COMMAND);
-      // Beside the previous release, the upgrade would complete only with the last node.
-      await (version === PREVIOUS ? fleet.untilReady() : first.finished);
+      // Beside a release that can be its peer, the upgrade would complete only with the last node.
+      await (version === OLDEST_PEER ? fleet.untilReady() : first.finished);
       for (const moment of momentsOf(first.stdout(), performance.now() - startedAtMs)) {
         await goBack();
         await moment(fleet.start(place, KVNODE_COMMAND));
@@ -131,7 +131,7 @@ describe.if(isAvailable).each(["group", "cluster"] as const)("the first start of
   const UNCHECKED = '"msg":"upgrade.unchecked"';
 
   test("does not wait if all nodes answer", async () => {
-    const fleet = fleetFor(kind, PREVIOUS);
+    const fleet = fleetFor(kind, OLDEST_PEER);
     await fleet.startAll(KVNODE_COMMAND);
     await fleet.untilLevel(FEATURE_LEVEL_MAX);
     for (const place of fleet.places) {
@@ -148,7 +148,7 @@ describe.if(isAvailable).each(["group", "cluster"] as const)("the first start of
     await Promise.all(others.places.map((place) => others.end(place, "SIGKILL")));
     await others.startAll(KVNODE_COMMAND);
     await others.untilLogged(new RegExp(`${silent.url}.*${UNCHECKED}`));
-    await others.untilLevel(LEVELS[PREVIOUS]);
+    await others.untilLevel(LEVELS[OLDEST_PEER]);
     await contents.check(others);
   });
 });

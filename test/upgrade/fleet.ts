@@ -1,8 +1,11 @@
 /** Nodes at fixed addresses, each of which can be restarted with another release of kvnode. */
+import { expect } from "bun:test";
 import type { FollowerStatus } from "#core/contracts/api/status.ts";
 import { untilSettled } from "../process/etcd/etcd-cluster.ts";
+import { times } from "../redis/wire.ts";
 import { call } from "../support/http/call.ts";
 import { untilBody } from "../support/http/until-answer.ts";
+import { asRedisServer } from "../support/processes/as-redis-server.ts";
 import {
   type Finished,
   type KvnodeProcess,
@@ -16,6 +19,8 @@ export interface Place {
   readonly url: string;
   readonly redisPort: number;
   readonly env: Env;
+  /** With these, the node runs under `kvnode redis-server`. */
+  readonly redisFlags?: readonly string[];
 }
 
 type Command = readonly string[];
@@ -32,6 +37,15 @@ export class Fleet {
   /** The nodes that hold keys. */
   get replicas(): readonly Place[] {
     return this.places.filter(({ id }) => id !== "controller");
+  }
+
+  get isPartitioned(): boolean {
+    return this.replicas.length < this.places.length;
+  }
+
+  /** Only such a node saves Redis's files. */
+  get isSingleRedisServer(): boolean {
+    return this.places.length === 1 && this.places[0]?.redisFlags !== undefined;
   }
 
   /** The nodes that accept HTTP writes, unless a follower was promoted. */
@@ -81,6 +95,34 @@ export class Fleet {
     }
   }
 
+  /** Resolves when the replicas of the group, or those of each partition, have equal digests. */
+  async untilEqual(): Promise<void> {
+    const { replicas, isPartitioned } = this;
+    const partitions = Number(replicas[0]?.env.PARTITIONS);
+    const queries = isPartitioned ? times(partitions, (number) => `?partition=${number}`) : [""];
+    for (const query of queries) {
+      const areEqual = async () => {
+        const asked = replicas.map(({ url }) => call("GET", `${url}/digest${query}`));
+        const answers = (await Promise.all(asked)).filter(({ status }) => status === 200);
+        const digests = answers.map(({ body }) => `${body.keys} ${body.digest}`);
+        expect(digests).toEqual(Array(isPartitioned ? 3 : replicas.length).fill(digests[0]));
+        return true;
+      };
+      await waitUntil(areEqual, { what: `equal digests${query}` });
+    }
+  }
+
+  /** Runs the step, and checks that the controller has kept the cluster's identity and history. */
+  async keepingCluster(step: () => Promise<void>): Promise<void> {
+    const before = await untilSettled(this.place("controller"));
+    await step();
+    const after = await untilSettled(this.place("controller"));
+    expect(after.cluster).toMatchObject(before.cluster);
+    expect(after.events.slice(0, before.events.length)).toMatchObject(before.events);
+    const placesOf = ({ id, address }: Record<string, string>) => `${id} ${address}`;
+    expect(after.workers.map(placesOf).sort()).toEqual(before.workers.map(placesOf).sort());
+  }
+
   place(id: string): Place {
     const place = this.places.find((one) => one.id === id);
     if (place === undefined) throw new Error(`there is no node ${id}`);
@@ -88,8 +130,10 @@ export class Fleet {
   }
 
   /** Returns at once. The place must not be running. */
-  start({ id, env }: Place, command: Command, extra: Env = {}): KvnodeProcess {
-    const node = startKvnode(["serve"], { env: { ...env, ...extra }, command });
+  start({ id, env: own, redisFlags }: Place, command: Command, extra: Env = {}): KvnodeProcess {
+    const settings = { ...own, ...extra };
+    const { args, env } = redisFlags ? asRedisServer(settings) : { args: ["serve"], env: settings };
+    const node = startKvnode([...args, ...(redisFlags ?? [])], { env, command });
     this.#running.set(id, node);
     return node;
   }

@@ -1,20 +1,20 @@
-/** Flushes in a group that still has a node of the previous release, which knows no flush mark. */
+/** Flushes in a group that still has a node of release 0.8, which knows no flush mark. */
 import { expect, test } from "bun:test";
 import { expectWholeTransactions, fill, LARGE, MAX_MEMORY, SMALL } from "../redis/flushing.ts";
 import { OK, Wire } from "../redis/wire.ts";
 import { PATIENT } from "../support/processes/guarded-nodes.ts";
 import { KVNODE_COMMAND } from "../support/processes/kvnode-process.ts";
 import { groupOf, useFleets } from "./deployments.ts";
-import { commandOf, PREVIOUS, useReleases } from "./releases.ts";
+import { commandOf, OLDEST_PEER, useReleases } from "./releases.ts";
 
 useFleets();
 
-test.if(useReleases([PREVIOUS])).each(["leader", "follower"])(
-  "beside a %s of the previous release, a flush empties every node",
+test.if(useReleases([OLDEST_PEER])).each(["leader", "follower"])(
+  "beside a %s of 0.8, a flush empties every node",
   async (role) => {
     const fleet = groupOf("in memory", { WRITE_QUORUM: "2", MAX_MEMORY, ...PATIENT });
     const old = fleet.place(role === "leader" ? "leader" : "follower2");
-    await fleet.startAll((place) => (place === old ? commandOf(PREVIOUS) : KVNODE_COMMAND));
+    await fleet.startAll((place) => (place === old ? commandOf(OLDEST_PEER) : KVNODE_COMMAND));
     using flusher = new Wire(fleet.place("follower1").redisPort);
     using writer = new Wire(fleet.place("leader").redisPort);
     await fill(writer, SMALL);

@@ -20,7 +20,7 @@ import {
   useFleets,
 } from "./deployments.ts";
 import type { Fleet, Place } from "./fleet.ts";
-import { commandOf, LEVELS, OLDER, PREVIOUS, TOO_OLD, useReleases } from "./releases.ts";
+import { commandOf, LEVELS, OLDER, OLDEST_PEER, TOO_OLD, useReleases } from "./releases.ts";
 import { promote } from "./rolling-upgrade.ts";
 
 const STORAGES = byTier<Storage[]>({ all: ["on disk"], long: ["on disk", "in memory"] });
@@ -31,7 +31,7 @@ useFleets();
 function expectRefusal({ code, stderr }: Finished, old: readonly Place[]): void {
   expect(code, stderr).toBe(2);
   expect(stderr).toMatch(new RegExp(old.map(({ id }) => `\\b${id}\\b`).join("|")));
-  expect(stderr).toContain(PREVIOUS);
+  expect(stderr).toContain(OLDEST_PEER);
   expect(stderr).toMatch(/stop all/i);
 }
 
@@ -68,7 +68,7 @@ async function expectRejected(place: Place, others: Fleet, version: Version, env
   expect(await epochOf()).toBe(epoch);
 }
 
-const isAvailable = useReleases([...OLDER, PREVIOUS]);
+const isAvailable = useReleases([...OLDER, OLDEST_PEER]);
 
 describe.if(isAvailable).each(OLDER)("among nodes of release %s", (version) => {
   test.each(STORAGES)("a follower and a leader %s exit, and nothing is lost", async (storage) => {
@@ -121,11 +121,11 @@ describe.if(isAvailable).each(OLDER)("a node of release %s that returns", (versi
     await fleet.killAll();
     for (const place of others.places) others.start(place, KVNODE_COMMAND);
     if (late.env.ROLE === "leader") await promote(others.places[0] as Place);
-    await others.untilLevel(LEVELS[PREVIOUS]);
+    await others.untilLevel(LEVELS[OLDEST_PEER]);
     for (const env of [{}, { DATA_DIR: newDirectory() }]) {
       await expectRejected(late, others, version, env);
       await contents.check(others);
-      await contents.add(others, PREVIOUS);
+      await contents.add(others, OLDEST_PEER);
       await fleet.end(late, "SIGKILL");
     }
     await fleet.restart(late, KVNODE_COMMAND, { waits: false });
@@ -133,33 +133,36 @@ describe.if(isAvailable).each(OLDER)("a node of release %s that returns", (versi
   });
 });
 
-describe.if(isAvailable && LONG_SUITE)(`where ${PREVIOUS} waits for a member of ${TOO_OLD}`, () => {
-  test.each(["group", "cluster"] as const)("a %s is upgraded once it is down", async (kind) => {
-    const fleet = fleetFor(kind, TOO_OLD);
-    const contents = await Contents.writtenBy(TOO_OLD, fleet);
-    const old = fleet.replicas.at(-1) as Place;
-    const others = fleet.without(old);
-    for (const place of others.places) await fleet.restart(place, commandOf(PREVIOUS));
-    for (const place of others.places.slice(0, 2)) {
-      await fleet.entry();
-      expectRefusal(await fleet.startRefused(place, KVNODE_COMMAND), [old]);
-      await fleet.restart(place, commandOf(PREVIOUS), { waits: false });
-    }
-    await fleet.untilLevel(LEVELS[TOO_OLD]);
+describe.if(isAvailable && LONG_SUITE)(
+  `where ${OLDEST_PEER} waits for a member of ${TOO_OLD}`,
+  () => {
+    test.each(["group", "cluster"] as const)("a %s is upgraded once it is down", async (kind) => {
+      const fleet = fleetFor(kind, TOO_OLD);
+      const contents = await Contents.writtenBy(TOO_OLD, fleet);
+      const old = fleet.replicas.at(-1) as Place;
+      const others = fleet.without(old);
+      for (const place of others.places) await fleet.restart(place, commandOf(OLDEST_PEER));
+      for (const place of others.places.slice(0, 2)) {
+        await fleet.entry();
+        expectRefusal(await fleet.startRefused(place, KVNODE_COMMAND), [old]);
+        await fleet.restart(place, commandOf(OLDEST_PEER), { waits: false });
+      }
+      await fleet.untilLevel(LEVELS[TOO_OLD]);
 
-    await fleet.end(old);
-    const leader = await others.leader();
-    for (const place of [...others.without(leader).places, leader]) {
-      await others.restart(place, KVNODE_COMMAND);
+      await fleet.end(old);
+      const leader = await others.leader();
+      for (const place of [...others.without(leader).places, leader]) {
+        await others.restart(place, KVNODE_COMMAND);
+        await contents.check(others);
+        await contents.add(others, TOO_OLD);
+      }
+      await others.untilLevel(LEVELS[OLDEST_PEER]);
+      await contents.add(others, OLDEST_PEER);
+      await expectRejected(old, others, TOO_OLD);
       await contents.check(others);
-      await contents.add(others, TOO_OLD);
-    }
-    await others.untilLevel(LEVELS[PREVIOUS]);
-    await contents.add(others, PREVIOUS);
-    await expectRejected(old, others, TOO_OLD);
-    await contents.check(others);
-  });
-});
+    });
+  },
+);
 
 test.if(isAvailable)("the refusal works with TLS, tokens and a peer secret", async () => {
   const credentials = new Credentials(newDirectory());

@@ -5,13 +5,16 @@ import { RELEASES, type Version } from "../../bench/guard/releases.ts";
 import { has, succeeds } from "../support/runner/needs.ts";
 import { byTier } from "../support/runner/tier.ts";
 
-/** The only release from which a rolling upgrade works. */
-export const PREVIOUS: Version = "0.8";
+/** The last release. It has this build's feature level, so the way back to it stays open. */
+export const PREVIOUS: Version = "0.9";
+
+/** The oldest release from which a rolling upgrade works. It has the lowest feature level. */
+export const OLDEST_PEER: Version = "0.8";
 
 /** The newest release that is too old for one. */
 export const TOO_OLD: Version = "0.7";
 
-/** The releases before PREVIOUS. The tests of each push use only the first and the last. */
+/** The releases before OLDEST_PEER. The tests of each push use only the first and the last. */
 export const OLDER = byTier<Version[]>({
   all: ["0.1", TOO_OLD],
   long: ["0.1", "0.2", "0.3", "0.4", "0.5", "0.6", "0.7"],

@@ -1,16 +1,15 @@
 /** One rolling upgrade under load, with a downgrade on the way and another that comes too late. */
 import { expect } from "bun:test";
 import { FEATURE_LEVEL_MAX } from "#core/contracts/protocol/protocol.ts";
+import type { Version } from "../../bench/guard/releases.ts";
 import { bulk, OK, Wire } from "../redis/wire.ts";
 import { sealed } from "../support/data/dump-payloads.ts";
 import { call } from "../support/http/call.ts";
 import { untilStatus } from "../support/http/until-answer.ts";
 import { KVNODE_COMMAND } from "../support/processes/kvnode-process.ts";
 import { byTier, LONG_SUITE } from "../support/runner/tier.ts";
-import { waitUntil } from "../support/runner/wait-until.ts";
-import { PARTITIONS } from "./deployments.ts";
 import type { Fleet, Place } from "./fleet.ts";
-import { commandOf, LEVELS, PREVIOUS } from "./releases.ts";
+import { commandOf, LEVELS } from "./releases.ts";
 import { type Endpoint, SAMPLES } from "./samples.ts";
 import { httpWrite, largeWrite, redisWrite, scriptWrite, Writer } from "./writer.ts";
 
@@ -20,12 +19,13 @@ export type Order = "leader first" | "leader last";
 /** The hang guard for `run`. Seven graceful restarts of a cluster can take over a minute. */
 export const UPGRADE_MS = 300_000;
 
-const SAMPLE = SAMPLES[PREVIOUS];
 /** Each writer gets this many acknowledgments between two restarts, besides those during them. */
 const WRITES_PER_STEP = byTier({ all: 10, long: 50 });
 
 export class RollingUpgrade {
   readonly #fleet: Fleet;
+  /** The old release. */
+  readonly #from: Version;
   /** The nodes that hold keys. */
   readonly #nodes: readonly Place[];
   readonly #upgraded = new Set<Place>();
@@ -37,16 +37,17 @@ export class RollingUpgrade {
   /** The node that is being restarted, which gets no requests. */
   #away: Place | undefined;
 
-  constructor(fleet: Fleet) {
+  constructor(fleet: Fleet, from: Version) {
     this.#fleet = fleet;
+    this.#from = from;
     this.#nodes = fleet.replicas;
   }
 
   /** `whileMixed` is called when the first node has been upgraded. */
   async run(order: Order, whileMixed = async (_upgraded: Place) => {}): Promise<void> {
-    const oldLevel = LEVELS[PREVIOUS];
+    const oldLevel = LEVELS[this.#from];
     const raisesLevel = oldLevel < FEATURE_LEVEL_MAX;
-    await this.#fleet.startAll(commandOf(PREVIOUS));
+    await this.#fleet.startAll(commandOf(this.#from));
     await this.#fleet.untilLevel(oldLevel);
     const leader = await this.#fleet.leader();
     const others = this.#fleet.places.filter((place) => place !== leader);
@@ -76,6 +77,10 @@ export class RollingUpgrade {
     await this.#checkEverything();
   }
 
+  get #hasLevel7(): boolean {
+    return LEVELS[this.#from] >= 7 || this.#upgraded.size === this.#fleet.places.length;
+  }
+
   #startWriters(): void {
     let count = 0;
     const next = (places: readonly Place[]) => {
@@ -97,7 +102,7 @@ export class RollingUpgrade {
 
   /** In a partitioned cluster, and when a follower restarts, no write may fail. */
   async #restart(place: Place, release: "old" | "new"): Promise<void> {
-    const command = release === "old" ? commandOf(PREVIOUS) : KVNODE_COMMAND;
+    const command = release === "old" ? commandOf(this.#from) : KVNODE_COMMAND;
     const leads = place.id !== "controller" && place === (await this.#fleet.leader());
     await this.#pause(async () => {
       this.#away = place;
@@ -119,16 +124,16 @@ export class RollingUpgrade {
       this.#nodes.map(async (place, index) => {
         const name = `${place.id}-${round}`;
         this.#samples.push(name);
-        await SAMPLE.store(this.#writerAt(place), name);
+        await SAMPLES[this.#from].store(this.#writerAt(place), name);
         const next = this.#nodes[(index + 1) % this.#nodes.length] as Place;
-        await SAMPLE.check(next, name, this.#writerAt(next));
+        await SAMPLES[this.#from].check(next, name, this.#writerAt(next));
       }),
     );
     await this.#useScript();
     await this.#useDumps();
     await this.#useServerCommands();
     await Promise.all(this.#writers.map((writer) => writer.untilCaughtUp()));
-    await this.#pause(() => this.#untilEqual());
+    await this.#pause(() => this.#fleet.untilEqual());
   }
 
   /** Nodes keep scripts only in memory, so one that has restarted must get it from the others. */
@@ -140,15 +145,14 @@ export class RollingUpgrade {
     }
   }
 
-  /** While a node is old, every node refuses them as unknown, and their MULTI applies nothing. */
+  /** Beside a node of 0.8, every node refuses them as unknown, and their MULTI applies nothing. */
   async #useDumps(): Promise<void> {
-    const isUpgraded = this.#upgraded.size === this.#fleet.places.length;
     const payload = sealed("\x00\x01v", 6);
     for (const { id, redisPort } of this.#nodes) {
       using wire = new Wire(redisPort);
       const key = `restored-${id}`;
       const restore = ["RESTORE", key, "0", payload, "REPLACE"];
-      if (isUpgraded) {
+      if (this.#hasLevel7) {
         expect(await wire.ask(restore)).toBe(OK);
         expect(await wire.ask(`DUMP ${key}`)).toBe(bulk(payload));
         continue;
@@ -164,22 +168,21 @@ export class RollingUpgrade {
     }
   }
 
-  /** An old node would close the link on which a follower asked it for an RDB file. */
+  /** A node of 0.8 would close the link on which a follower asked it for an RDB file. */
   async #useServerCommands(): Promise<void> {
-    const isUpgraded = this.#upgraded.size === this.#fleet.places.length;
     const lines = ["REPLCONF", "SYNC", "REPLICAOF NO ONE", "LATENCY LATEST", "MEMORY PURGE"];
     for (const { redisPort } of this.#nodes) {
       using wire = new Wire(redisPort);
       const replies = await wire.oneByOne(lines);
       const unknown = lines.filter((_, at) => replies[at]?.startsWith("-ERR unknown "));
-      expect(unknown).toEqual(isUpgraded ? [] : lines);
+      expect(unknown).toEqual(this.#hasLevel7 ? [] : lines);
     }
   }
 
   /** A directory is refused at the start. A node without one is rejected by the others. */
   async #downgradeTooLate(place: Place): Promise<void> {
     const fleet = this.#fleet;
-    const command = commandOf(PREVIOUS);
+    const command = commandOf(this.#from);
     if (place.env.DATA_DIR === undefined) {
       await fleet.end(place);
       fleet.start(place, command);
@@ -204,11 +207,11 @@ export class RollingUpgrade {
         // The digests show that the replicas are equal, so the nodes can share the reading.
         const isItsShare = (_: string, at: number) => LONG_SUITE || (at + 2) % length === index;
         for (const name of this.#samples.filter(isItsShare)) {
-          await SAMPLE.check(place, name, this.#writerAt(place));
+          await SAMPLES[this.#from].check(place, name, this.#writerAt(place));
         }
       }),
     );
-    await this.#untilEqual();
+    await this.#fleet.untilEqual();
   }
 
   /** Without automatic failover, a follower forwards only Redis writes. */
@@ -216,21 +219,6 @@ export class RollingUpgrade {
     const { writable } = this.#fleet;
     const { url } = writable.includes(place) ? place : (writable[0] as Place);
     return { ...place, url };
-  }
-
-  async #untilEqual(): Promise<void> {
-    const isPartitioned = this.#nodes.length < this.#fleet.places.length;
-    const queries = Array.from({ length: PARTITIONS }, (_, number) => `?partition=${number}`);
-    for (const query of isPartitioned ? queries : [""]) {
-      const areEqual = async () => {
-        const asked = this.#nodes.map(({ url }) => call("GET", `${url}/digest${query}`));
-        const replicas = (await Promise.all(asked)).filter(({ status }) => status === 200);
-        const digests = replicas.map(({ body }) => `${body.keys} ${body.digest}`);
-        expect(digests).toEqual(Array(3).fill(digests[0]));
-        return true;
-      };
-      await waitUntil(areEqual, { what: `three equal digests${query}` });
-    }
   }
 
   #excuse(step: () => Promise<void>): Promise<void> {

@@ -1,12 +1,13 @@
-/** Rolling upgrades from the previous release, under load. */
+/** Rolling upgrades from the releases that can run beside this build, under load. */
 import { describe, expect, test } from "bun:test";
 import type { ControllerStatus } from "#core/contracts/api/status.ts";
 import { partitionIn } from "#core/contracts/protocol/placement.ts";
+import type { Version } from "../../bench/guard/releases.ts";
 import { OK, Wire } from "../redis/wire.ts";
 import { call } from "../support/http/call.ts";
 import { untilBody, untilStatus } from "../support/http/until-answer.ts";
 import { KVNODE_COMMAND } from "../support/processes/kvnode-process.ts";
-import { LONG_SUITE } from "../support/runner/tier.ts";
+import { byTier, LONG_SUITE } from "../support/runner/tier.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
 import { Contents } from "./contents.ts";
 import {
@@ -18,41 +19,44 @@ import {
   useFleets,
 } from "./deployments.ts";
 import type { Place } from "./fleet.ts";
-import { commandOf, LEVELS, PREVIOUS, TOO_OLD, useReleases } from "./releases.ts";
+import { commandOf, LEVELS, OLDEST_PEER, PREVIOUS, TOO_OLD, useReleases } from "./releases.ts";
 import { promote, RollingUpgrade, UPGRADE_MS } from "./rolling-upgrade.ts";
 
 useFleets();
 
-const isAvailable = useReleases([TOO_OLD, PREVIOUS]);
+/** On each push, way-back.test.ts takes a group from the previous release and back. */
+const PEERS = byTier<Version[]>({ all: [OLDEST_PEER], long: [OLDEST_PEER, PREVIOUS] });
 
-describe.if(isAvailable)("a rolling upgrade, with the way back,", () => {
+const isAvailable = useReleases([TOO_OLD, ...PEERS]);
+
+describe.if(isAvailable).each(PEERS)("a rolling upgrade from %s, with the way back,", (from) => {
   test(
     "of a group on disk, leader last",
-    () => new RollingUpgrade(groupOf("on disk")).run("leader last"),
+    () => new RollingUpgrade(groupOf("on disk"), from).run("leader last"),
     UPGRADE_MS,
   );
 
   // The leader hands over to an old node. The promotion makes old nodes forward to a new one.
   test(
     "of a group with automatic failover in memory, leader first",
-    () => new RollingUpgrade(failoverGroupOf("in memory")).run("leader first", promote),
+    () => new RollingUpgrade(failoverGroupOf("in memory"), from).run("leader first", promote),
     UPGRADE_MS,
   );
 
   test(
     "of a cluster on disk, controller first",
-    () => new RollingUpgrade(clusterOf("on disk")).run("leader first"),
+    () => new RollingUpgrade(clusterOf("on disk"), from).run("leader first"),
     UPGRADE_MS,
   );
 
   test(
     "of a cluster in memory, controller last",
-    () => new RollingUpgrade(clusterOf("in memory")).run("leader last"),
+    () => new RollingUpgrade(clusterOf("in memory"), from).run("leader last"),
     UPGRADE_MS,
   );
 });
 
-describe.if(isAvailable)("a node of the previous release without data", () => {
+describe.if(isAvailable)("a node of 0.8 without data", () => {
   const cluster = () => clusterOf("in memory", QUICK_HEARTBEATS);
   const group = () => groupOf("in memory");
   const cases = [
@@ -64,14 +68,14 @@ describe.if(isAvailable)("a node of the previous release without data", () => {
 
   test.if(LONG_SUITE).each(cases)("starts as %s with new nodes", async (id, fleetOf) => {
     const fleet = fleetOf();
-    await fleet.startAll((place) => (place.id === id ? commandOf(PREVIOUS) : KVNODE_COMMAND));
-    await fleet.untilLevel(LEVELS[PREVIOUS]);
+    await fleet.startAll((place) => (place.id === id ? commandOf(OLDEST_PEER) : KVNODE_COMMAND));
+    await fleet.untilLevel(LEVELS[OLDEST_PEER]);
     const contents = new Contents();
-    await contents.add(fleet, PREVIOUS);
+    await contents.add(fleet, OLDEST_PEER);
     await contents.check(fleet);
     // This wipes every kind of node but the controller, which has a directory.
-    await fleet.restart(fleet.place(id), commandOf(PREVIOUS));
-    await fleet.untilLevel(LEVELS[PREVIOUS]);
+    await fleet.restart(fleet.place(id), commandOf(OLDEST_PEER));
+    await fleet.untilLevel(LEVELS[OLDEST_PEER]);
     await contents.check(fleet);
   });
 
@@ -79,10 +83,10 @@ describe.if(isAvailable)("a node of the previous release without data", () => {
     "joins new nodes as %s, and serves the requests that waited meanwhile",
     async (id, fleetOf) => {
       const fleet = fleetOf();
-      const [old, command] = [fleet.place(id), commandOf(PREVIOUS)];
+      const [old, command] = [fleet.place(id), commandOf(OLDEST_PEER)];
       await fleet.startAll((place) => (place === old ? command : KVNODE_COMMAND));
       const contents = new Contents();
-      await contents.add(fleet, PREVIOUS);
+      await contents.add(fleet, OLDEST_PEER);
       const leader = fleet.processOf(await fleet.leader());
       await fleet.end(old);
       // The node can't join until the leader or controller continues.
@@ -95,8 +99,8 @@ describe.if(isAvailable)("a node of the previous release without data", () => {
       leader.kill("SIGCONT");
       expect(await Promise.all(replies)).toEqual([OK, expect.stringContaining("news")]);
       for (const wire of wires) wire.socket.destroy();
-      await fleet.untilLevel(LEVELS[PREVIOUS]);
-      await contents.add(fleet, PREVIOUS);
+      await fleet.untilLevel(LEVELS[OLDEST_PEER]);
+      await contents.add(fleet, OLDEST_PEER);
       await contents.check(fleet);
     },
   );
@@ -116,7 +120,7 @@ test.if(isAvailable && LONG_SUITE)(
     await fleet.untilLevel(LEVELS[TOO_OLD]);
     await fleet.killAll();
     for (const place of fleet.without(lost).places) {
-      fleet.start(place, place === upgraded ? KVNODE_COMMAND : commandOf(PREVIOUS));
+      fleet.start(place, place === upgraded ? KVNODE_COMMAND : commandOf(OLDEST_PEER));
     }
     let key = "key";
     const primaryOfKey = () => partitions[partitionIn({ partitions: PARTITIONS }, key)].primary;

@@ -4,6 +4,7 @@ import { partitionIn } from "#core/contracts/protocol/placement.ts";
 import type { Version } from "../../bench/guard/releases.ts";
 import { libraryOf, load } from "../redis/function-corpus.ts";
 import { bulk, OK, times, Wire } from "../redis/wire.ts";
+import { payloadIn } from "../support/data/dump-payloads.ts";
 import { call } from "../support/http/call.ts";
 import { untilStatus } from "../support/http/until-answer.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
@@ -343,6 +344,38 @@ const UNIX_TIMES: Sample = {
   },
 };
 
+/**
+ * These need feature level 7. A flush mark lasts only until its sweep ends, so it is among the
+ * states of states.ts instead.
+ */
+const DUMPS_AND_FLUSHES: Sample = {
+  async store(at, name) {
+    await UNIX_TIMES.store(at, name);
+    const key = (kind: string) => keyOf(name, kind);
+    using wire = new Wire(at.redisPort ?? 0);
+    expect(await wire.ask(`HSET ${key("ordered")} z 1 a 2 m 3`)).toBe(":3\r\n");
+    const payload = payloadIn(await wire.ask(`DUMP ${key("ordered")}`));
+    const replies = await wire.oneByOne([
+      ["RESTORE", key("restored"), "3600000", payload],
+      "SELECT 3",
+      `RPUSH ${key("flushed")} gone`,
+      "FLUSHDB",
+    ]);
+    expect(replies).toEqual([OK, OK, ":1\r\n", OK]);
+  },
+  async check(at, name, writer) {
+    await UNIX_TIMES.check(at, name, writer);
+    const key = (kind: string) => keyOf(name, kind);
+    await untilReplies(at, {
+      [`HKEYS ${key("ordered")}`]: list("z", "a", "m"),
+      [`HGETALL ${key("restored")}`]: list("z", "1", "a", "2", "m", "3"),
+      [`TTL ${key("restored")}`]: expect.stringMatching(/^:3\d{3}\r/),
+      "SELECT 3": OK,
+      [`EXISTS ${key("flushed")}`]: ":0\r\n",
+    });
+  },
+};
+
 /** What each release can store. */
 export const SAMPLES: Readonly<Record<Version, Sample>> = {
   "0.1": PLAIN,
@@ -353,5 +386,14 @@ export const SAMPLES: Readonly<Record<Version, Sample>> = {
   "0.6": FIELD_TTLS,
   "0.7": FUNCTIONS,
   "0.8": UNIX_TIMES,
-  "0.9": UNIX_TIMES,
+  "0.9": DUMPS_AND_FLUSHES,
 };
+
+/** Checks a sample that was restored from a backup, at a node that accepts writes. */
+export async function checkRestored(version: Version, at: Endpoint, name: string): Promise<void> {
+  // A backup has neither settings nor idempotency keys, so the check's retry counts again.
+  using wire = new Wire(at.redisPort ?? 0);
+  await wire.ask("CONFIG SET notify-keyspace-events Ee");
+  expect((await call("DELETE", urlOf(at, name, "counter"))).body.existed).toBe(true);
+  await SAMPLES[version].check(at, name, at);
+}

@@ -4,14 +4,13 @@ import { createHash } from "node:crypto";
 import { cpSync, rmSync } from "node:fs";
 import { FEATURE_LEVEL_MAX } from "#core/contracts/protocol/protocol.ts";
 import type { Version } from "../../bench/guard/releases.ts";
-import { untilSettled } from "../process/etcd/etcd-cluster.ts";
 import { Wire } from "../redis/wire.ts";
 import { call } from "../support/http/call.ts";
 import { untilStatus } from "../support/http/until-answer.ts";
 import { HAS_ETCD, startEtcd } from "../support/processes/etcd.ts";
 import { KVNODE_COMMAND, runKvnode } from "../support/processes/kvnode-process.ts";
 import { startLocalCluster } from "../support/processes/local-cluster.ts";
-import { LONG_SUITE } from "../support/runner/tier.ts";
+import { byTier, LONG_SUITE } from "../support/runner/tier.ts";
 import { Contents } from "./contents.ts";
 import {
   clusterOf,
@@ -22,10 +21,14 @@ import {
   useFleets,
 } from "./deployments.ts";
 import type { Fleet, Place } from "./fleet.ts";
-import { commandOf, LEVELS, OLDER, PREVIOUS, useReleases } from "./releases.ts";
-import { SAMPLES } from "./samples.ts";
+import { commandOf, LEVELS, OLDER, OLDEST_PEER, PREVIOUS, useReleases } from "./releases.ts";
+import { checkRestored } from "./samples.ts";
 
-const VERSIONS = [...OLDER, PREVIOUS];
+/** On each push, way-back.test.ts opens the data of the previous release. */
+const VERSIONS = byTier<Version[]>({
+  all: [...OLDER, OLDEST_PEER],
+  long: [...OLDER, OLDEST_PEER, PREVIOUS],
+});
 const KINDS = ["group", "cluster"] as const;
 
 useFleets();
@@ -37,7 +40,7 @@ async function reopen(fleet: Fleet, contents: Contents, level = FEATURE_LEVEL_MA
     await fleet.startAll(KVNODE_COMMAND);
     await fleet.untilLevel(level);
     await contents.check(fleet);
-    if (isFirst) await contents.add(fleet, PREVIOUS);
+    if (isFirst) await contents.add(fleet, OLDEST_PEER);
   }
 }
 
@@ -62,17 +65,6 @@ async function expectMembers(fleet: Fleet): Promise<void> {
   expect(body.writeQuorum).toBe(1);
 }
 
-/** Runs the step, and checks that the controller has kept the cluster's identity and history. */
-async function keepingCluster(fleet: Fleet, step: () => Promise<void>): Promise<void> {
-  const before = await untilSettled(fleet.place("controller"));
-  await step();
-  const after = await untilSettled(fleet.place("controller"));
-  expect(after.cluster).toMatchObject(before.cluster);
-  expect(after.events.slice(0, before.events.length)).toMatchObject(before.events);
-  const placesOf = ({ id, address }: Record<string, string>) => `${id} ${address}`;
-  expect(after.workers.map(placesOf).sort()).toEqual(before.workers.map(placesOf).sort());
-}
-
 /** Release 0.3 stored streams without the counters that a consumer group needs. */
 async function expectConsumable({ redisPort }: Place, stream: string): Promise<void> {
   using wire = new Wire(redisPort);
@@ -83,7 +75,7 @@ async function expectConsumable({ redisPort }: Place, stream: string): Promise<v
   expect(await wire.ask(`XINFO GROUPS ${stream}`)).toMatch(/pending\r\n:1.*5-1.*lag\r\n:0/s);
 }
 
-const isAvailable = useReleases([...OLDER, PREVIOUS]);
+const isAvailable = useReleases(VERSIONS);
 
 describe.if(isAvailable).each(VERSIONS)("the data of release %s", (version) => {
   const hasMembers = LEVELS[version] > 0;
@@ -101,7 +93,7 @@ describe.if(isAvailable).each(VERSIONS)("the data of release %s", (version) => {
   test("opens whole in a cluster, with its workers", async () => {
     const fleet = fleetFor("cluster", version);
     const contents = await Contents.writtenBy(version, fleet);
-    await keepingCluster(fleet, () => reopen(fleet, contents));
+    await fleet.keepingCluster(() => reopen(fleet, contents));
   });
 
   test.if(LONG_SUITE).each([...KINDS])("opens in a %s whose member never returns", async (kind) => {
@@ -111,7 +103,7 @@ describe.if(isAvailable).each(VERSIONS)("the data of release %s", (version) => {
     await fleet.killAll();
     const others = fleet.without(lost);
     // The new level waits for the member, which in a cluster keeps its replicas for an hour.
-    await reopen(others, contents, LEVELS[PREVIOUS]);
+    await reopen(others, contents, Math.max(LEVELS[version], LEVELS[OLDEST_PEER]));
   });
 
   test.if(LONG_SUITE && HAS_ETCD)("opens whole with a controller on etcd", async () => {
@@ -120,7 +112,7 @@ describe.if(isAvailable).each(VERSIONS)("the data of release %s", (version) => {
     // Releases 0.1 and 0.2 ignore the setting, so their directory moves into etcd.
     const fleet = clusterOf("on disk", QUICK_HEARTBEATS, store);
     const contents = await Contents.writtenBy(version, fleet);
-    await keepingCluster(fleet, async () => {
+    await fleet.keepingCluster(async () => {
       await reopen(fleet, contents);
       const env = { DATA_DIR: newDirectory() };
       await fleet.restart(fleet.place("controller"), KVNODE_COMMAND, { env });
@@ -128,7 +120,7 @@ describe.if(isAvailable).each(VERSIONS)("the data of release %s", (version) => {
   });
 
   test.if(version !== "0.1")("is restored from its backup", async () => {
-    const [old, fresh] = [fleetFor("group", version), fleetFor("group", PREVIOUS, "in memory")];
+    const [old, fresh] = [fleetFor("group", version), fleetFor("group", OLDEST_PEER, "in memory")];
     const file = `${newDirectory()}/old.kvbackup`;
     await Contents.writtenBy(version, old);
     const args = ["backup", file, "--node", (await old.leader()).url];
@@ -137,11 +129,7 @@ describe.if(isAvailable).each(VERSIONS)("the data of release %s", (version) => {
     await fresh.startAll(KVNODE_COMMAND);
     const leader = await fresh.leader();
     expect(await runKvnode(["restore", file, "--node", leader.url])).toMatchObject({ code: 0 });
-    // A backup has neither settings nor idempotency keys, so the check's retry counts again.
-    using wire = new Wire(leader.redisPort);
-    await wire.ask("CONFIG SET notify-keyspace-events Ee");
-    expect((await call("DELETE", `${leader.url}/kv/{sample0}counter`)).body.existed).toBe(true);
-    await SAMPLES[version].check(leader, "sample0", leader);
+    await checkRestored(version, leader, "sample0");
     if (hasMembers) await expectConsumable(leader, "{sample0}stream");
   });
 });
@@ -156,6 +144,7 @@ describe.if(isAvailable && LONG_SUITE)("directories of different releases open w
     ["0.5", "0.6"],
     ["0.6", "0.7"],
     ["0.7", "0.8"],
+    ["0.8", "0.9"],
   ];
   const cases = KINDS.flatMap((kind) => pairs.map((pair) => [kind, ...pair] as const));
 
@@ -203,7 +192,7 @@ describe.if(isAvailable && LONG_SUITE)("with old commands", () => {
   });
 
   test("0.5 accepts a new backup unless it has field TTLs", async () => {
-    const fleet = fleetFor("group", PREVIOUS, "in memory");
+    const fleet = fleetFor("group", OLDEST_PEER, "in memory");
     await fleet.startAll(KVNODE_COMMAND);
     const { url, redisPort } = await fleet.leader();
     using wire = new Wire(redisPort);

@@ -1,6 +1,7 @@
 /** A client that writes continuously through restarts, and records each write's outcome. */
 import { expect } from "bun:test";
 import { OK, Wire } from "../redis/wire.ts";
+import { runCommands } from "../support/data/redis-dataset.ts";
 import { call } from "../support/http/call.ts";
 import { untilBody } from "../support/http/until-answer.ts";
 import { backgroundPause } from "../support/runner/background-pause.ts";
@@ -61,6 +62,35 @@ export function scriptWrite(port: () => number): Write {
     const reply = await wire.ask(["EVAL", script, "3", ...keys, String(value)]);
     return reply === OK ? undefined : reply;
   };
+}
+
+/** A list of all writes. It shows a lost write even if a later one has replaced the key's value. */
+export class Journal {
+  readonly #key: string;
+  readonly #acknowledged = new Set<string>();
+
+  constructor(key: string) {
+    this.#key = key;
+  }
+
+  /** Sets the key and appends the value to the list, in one transaction. */
+  writeAt(port: () => number): Write {
+    return async (key, value) => {
+      using wire = new Wire(port());
+      const lines = ["MULTI", `SET ${key} ${value}`, `RPUSH ${this.#key} ${value}`, "EXEC"];
+      const reply = (await wire.pipelined(lines)).at(-1);
+      if (!reply?.startsWith(`*2\r\n${OK}:`)) return reply;
+      this.#acknowledged.add(String(value));
+      return undefined;
+    };
+  }
+
+  /** The list has each acknowledged write once, in order. No write may be in flight. */
+  async checkAt(port: number): Promise<void> {
+    const [values] = (await runCommands(port, [["LRANGE", this.#key, 0, -1]])) as [string[]];
+    expect(this.#acknowledged.size).toBeGreaterThan(0);
+    expect(values.filter((it) => this.#acknowledged.has(it))).toEqual([...this.#acknowledged]);
+  }
 }
 
 export class Writer {

@@ -41,7 +41,7 @@ const SENTENCES: Partial<Record<LogEvent, string>> = {
   "storage.fast": "The disk is fast again.",
   "storage.compacted": "The database was rewritten without its unused space.",
   "storage.uncompacted": "The database could not be made smaller.",
-  "upgrade.complete": "All nodes run this release.",
+  "upgrade.complete": "All nodes support the new feature level.",
   "connections.crowded": "{open} connections exceeded {MAX_CONNECTIONS}, so idle ones were closed.",
   "certificate.renewed": "The node loaded a certificate that is valid until {validUntil}.",
   "certificate.unusable": "The new TLS files can't be used.",

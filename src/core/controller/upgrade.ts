@@ -12,7 +12,7 @@ export function levelMaxOf({ featureLevelMax = 0, instance }: Heartbeat): number
 }
 
 /**
- * Whether the cluster has left the releases before 0.8 behind. A worker of this release shows that
+ * Whether the cluster has left the releases before 0.8 behind. A worker of 0.9 or later shows that
  * too, because it has raised its own level before it sends a heartbeat.
  */
 export function hasLeftOldReleases(state: ClusterState | undefined): boolean {

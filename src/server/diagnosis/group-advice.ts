@@ -246,8 +246,8 @@ export function upgradeNote({ members, leader }: Group): Note | undefined {
 export function incompleteUpgrade(awaited: readonly string[]): string {
   const who = awaited.length === 0 ? "" : `: upgrade or start ${list(awaited)}`;
   return (
-    `Not all nodes have connected with this release yet${who}. Until then, the nodes keep the ` +
-    "file format of the previous release, and can go back to that release."
+    `Not all nodes have connected with a newer release yet${who}. Until then, the nodes keep ` +
+    "the file format of the older release, and can go back to that release."
   );
 }
 

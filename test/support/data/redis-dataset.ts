@@ -171,9 +171,13 @@ export interface Dump {
 
 /**
  * For Redis from 7.0, Valkey and kvnode. It leaves out when a consumer was last seen, which an
- * append-only file does not keep.
+ * append-only file does not keep. `keysIn` replaces KEYS, which a partitioned cluster refuses.
  */
-export async function dumpServer(server: ServerAddress, unordered: Unordered = {}): Promise<Dump> {
+export async function dumpServer(
+  server: ServerAddress,
+  unordered: Unordered = {},
+  keysIn?: (database: number) => Promise<string[]> | undefined,
+): Promise<Dump> {
   using connection = connect(server);
   const keys: Dump["keys"] = {};
   const hasFieldTtls = await connection.one(["HPEXPIRETIME", "?", "FIELDS", 1, "?"]).then(
@@ -188,7 +192,7 @@ export async function dumpServer(server: ServerAddress, unordered: Unordered = {
       const value = await dumpValue(connection, { key, type, hasFieldTtls }, unordered);
       return [`${db}:${key}`, { type, expiresAtMs, value }] as const;
     };
-    const names = (await connection.one<string[]>(["KEYS", "*"])).sort();
+    const names = (await (keysIn?.(db) ?? connection.one<string[]>(["KEYS", "*"]))).sort();
     Object.assign(keys, Object.fromEntries(await Promise.all(names.map(dumpKey))));
   }
   const libraries = await connection.one<unknown[][]>(["FUNCTION", "LIST", "WITHCODE"]);

@@ -195,7 +195,7 @@ export class ReleaseCheck {
   }
 }
 
-/** A node of this release uses a link only after its own check, so it has at least level 6. */
+/** A node of 0.9 or later uses a link only after its own check, so it has at least level 6. */
 function reportIn(hello: HelloMessage): ReleaseReport {
   const { featureLevelMax } = hello;
   const featureLevel = featureLevelMax > FEATURE_LEVEL_MIN ? FEATURE_LEVEL_MIN : 0;

@@ -429,7 +429,7 @@ describe("the feature level", () => {
   const NEW = { featureLevelMax: FEATURE_LEVEL_MAX };
   const TOO_OLD = { featureLevelMax: 5 };
 
-  /** Three workers of the previous release, with placed partitions. */
+  /** Three workers of release 0.8, with placed partitions. */
   async function oldCluster(options: ConstructorParameters<typeof World>[0] = {}) {
     const world = new World(options);
     world.add("w1", "w2", "w3");
@@ -494,7 +494,7 @@ describe("the feature level", () => {
     expect(waitsFor()).toEqual(["w2", "w3", "w4"]);
   });
 
-  test("rises to 6 at once in a new cluster whose workers run the previous release", async () => {
+  test("rises to 6 at once in a new cluster whose workers run release 0.8", async () => {
     const world = new World({});
     world.add("w1", "w2", "w3");
     await world.live(5);

@@ -203,7 +203,7 @@ test("workers get it from their controller, and keep it without one", async () =
   }
 });
 
-describe("a rolling upgrade from the previous release", () => {
+describe("a rolling upgrade from release 0.8", () => {
   function restart(member: Member, featureLevelMax: number): void {
     if (member.running) member.stop();
     member.start({ featureLevelMax });

@@ -15,7 +15,7 @@ export function checkScriptLevel({ server, token }: NodeSession): void {
   );
 }
 
-/** The error begins like that of the previous release, so that libraries keep their fallback. */
+/** The error begins like that of a release without the command, so that libraries fall back. */
 export function checkLevel({ level, typed }: NamedCommand, { server }: NodeSession): void {
   if (level <= FEATURE_LEVEL_MIN || level <= server.peers.featureLevel) return;
   const why = `which some nodes lack; upgrade them to kvnode ${server.version}`;

@@ -1,0 +1,187 @@
+/**
+ * The states that the test of the way back leaves in its nodes for the other release. A change that
+ * stores something in a new way adds an entry to STATES; see docs/develop/releasing.md.
+ */
+import { expect } from "bun:test";
+import { MAX_MEMORY } from "../redis/flushing.ts";
+import { libraryOf, load } from "../redis/function-corpus.ts";
+import { encode, type Line, OK, times, Wire } from "../redis/wire.ts";
+import { datasetCommands } from "../support/data/redis-dataset.ts";
+import type { Env } from "../support/processes/process-fleet.ts";
+import { SEED } from "../support/runner/seed.ts";
+import { byTier, LONG_SUITE } from "../support/runner/tier.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
+import type { Fleet, Place } from "./fleet.ts";
+
+/** The time between two changes of the release. */
+export interface Stage {
+  /** It counts from 0. */
+  readonly number: number;
+  /** Whether this build runs the writes, instead of the previous release. */
+  readonly isThisBuild: boolean;
+  readonly fleet: Fleet;
+  /** The leader, or a worker. */
+  readonly entry: Place;
+  /**
+   * Runs the commands in this database of both the fleet and Redis, whose data is compared after
+   * the next change of the release. The samples of samples.ts own the databases 0, 2 and 3.
+   */
+  write(database: number, lines: readonly Line[]): Promise<void>;
+}
+
+export interface State {
+  /** What every node that holds keys needs for this state. */
+  readonly settings?: Env;
+  enter(stage: Stage): Promise<void>;
+}
+
+/** A Unix time in the year 2100. Unlike a TTL, it is the same for Redis and the fleet. */
+const farMs = (hours: number) => 4_102_444_800_000 + 3_600_000 * hours;
+
+/** Sizes on both sides of the limits up to which a collection is packed, or is one chunk. */
+const SIZES = byTier({ all: [5, 70, 520], long: [5, 60, 70, 130, 500, 600, 2_100] });
+
+type Members = readonly string[];
+
+/** How to add members to each type, and how to change the first and remove the second. */
+const COLLECTIONS = {
+  hash: {
+    add: (key: string, members: Members) => ["HSET", key, ...members.flatMap((it) => [it, it])],
+    change: (key: string) => [`HSET ${key} m0 changed`, `HDEL ${key} m1`],
+  },
+  set: {
+    add: (key: string, members: Members) => ["SADD", key, ...members],
+    change: (key: string) => [`SREM ${key} m1`],
+  },
+  zset: {
+    add: (key: string, members: Members) => ["ZADD", key, ...members.flatMap((it) => ["1", it])],
+    change: (key: string) => [`ZINCRBY ${key} 0.5 m0`, `ZREM ${key} m1`],
+  },
+  list: {
+    add: (key: string, members: Members) => ["RPUSH", key, ...members],
+    change: (key: string) => [`LSET ${key} 0 changed`, `LREM ${key} 1 m1`],
+  },
+};
+
+/** A stage enters these in order, and its nodes stop right after the last. */
+export const STATES: Readonly<Record<string, State>> = {
+  "collections that one stage creates, the next changes, and the third deletes": {
+    enter: ({ number, write }) =>
+      write(
+        1,
+        Object.entries(COLLECTIONS).flatMap(([type, { add, change }]) =>
+          SIZES.flatMap((size) => {
+            const keyOf = (age: number) => `${type}:${size}:${number - age}`;
+            const members = times(size, (index) => `m${index}`);
+            const changes = [...change(keyOf(1)), add(keyOf(1), ["late"])];
+            return [add(keyOf(0), members), ...(number > 0 ? changes : []), `DEL ${keyOf(2)}`];
+          }),
+        ),
+      ),
+  },
+
+  "strings that every stage changes": {
+    enter: ({ number, write }) =>
+      write(4, [
+        "INCR counter",
+        `APPEND text ${number}`,
+        `SETRANGE chunks ${30_000 * number} stage${number}`,
+        `SETBIT bitmap ${800_000 - number} 1`,
+        `SET replaced ${number}`,
+        `SET string:${number} \x00\xff`,
+        `DEL string:${number - 1}`,
+      ]),
+  },
+
+  "a stream whose entries are delivered in one stage, and acknowledged in the next": {
+    enter: ({ number, write }) =>
+      write(4, [
+        ...(number === 0 ? ["XGROUP CREATE jobs workers 0 MKSTREAM"] : []),
+        ...times(3, (index) => `XADD jobs ${number + 1}-${index} job ${index}`),
+        `XREADGROUP GROUP workers worker${number} STREAMS jobs >`,
+        `XACK jobs workers ${number}-0 ${number}-1`,
+        `XDEL jobs ${number}-0`,
+      ]),
+  },
+
+  "TTLs of keys and fields, which later stages change and remove": {
+    enter: ({ number, write }) =>
+      write(5, [
+        `SET string:${number} 1 PXAT ${farMs(number)}`,
+        `PEXPIREAT string:${number - 1} ${farMs(100 + number)}`,
+        `PERSIST string:${number - 2}`,
+        `SET expired:${number} 1 PX 1`,
+        ...SIZES.flatMap((size) => {
+          const keyOf = (age: number) => `hash:${size}:${number - age}`;
+          const fields = times(size, (index) => `m${index}`);
+          return [
+            COLLECTIONS.hash.add(keyOf(0), fields),
+            `HPEXPIREAT ${keyOf(0)} ${farMs(number)} FIELDS 2 m0 m${size - 1}`,
+            `HPEXPIREAT ${keyOf(1)} ${farMs(100 + number)} FIELDS 2 m0 m1`,
+            `HPERSIST ${keyOf(1)} FIELDS 1 m${size - 1}`,
+            `PEXPIREAT ${keyOf(1)} ${farMs(200 + number)}`,
+            `DEL ${keyOf(2)}`,
+          ];
+        }),
+      ]),
+  },
+
+  "function libraries that are loaded, replaced and deleted": {
+    enter({ number, write }) {
+      const library = (age: number) => {
+        const name = `stage${number - age}`;
+        return load(libraryOf(name, { [name]: `return ${number}` }), "REPLACE");
+      };
+      return write(4, [
+        library(0),
+        ...(number >= 1 ? [library(1)] : []),
+        ...(number >= 2 ? [`FUNCTION DELETE stage${number - 2}`] : []),
+      ]);
+    },
+  },
+
+  "a save, which the following writes leave behind": {
+    async enter({ fleet, write }) {
+      if (fleet.isSingleRedisServer) await write(4, ["SAVE"]);
+    },
+  },
+
+  "random data of every encoding, in a database that is flushed two stages later": {
+    async enter({ number, write }) {
+      if (!LONG_SUITE) return;
+      const database = 6 + (number % 2);
+      const options = { seed: SEED + number, databases: [database], hasLibraries: false };
+      const commands = datasetCommands({ ...options, hasFieldTtls: true });
+      await write(database, ["FLUSHDB", ...commands.map((words) => words.map(String))]);
+    },
+  },
+
+  // This state lasts only until its sweep ends, so it must stay the last.
+  "a flush mark": {
+    settings: LONG_SUITE ? { MAX_MEMORY } : {},
+    async enter({ number, isThisBuild, fleet, entry, write }) {
+      const isSingle = fleet.places.length === 1;
+      if (!LONG_SUITE && !(isSingle && isThisBuild && number === 1)) return;
+      // A single node marks over 20,000 keys, and any node keys whose names do not fit one request.
+      const [count, length] = isSingle ? [20_100, 0] : [1_600, 12_000];
+      const keys = times(count, (index) => `{flushed}${index}`.padEnd(length, "."));
+      await write(8, ["FLUSHDB"]);
+      await beginFlush(entry, 8, keys);
+      await write(8, [`SET ${keys[0]} ${number}`, `SADD {flushed}later ${number}`]);
+    },
+  },
+};
+
+/** Stores the keys, and resolves once a flush hides them. A group replies only after the sweep. */
+async function beginFlush({ redisPort }: Place, database: number, keys: readonly string[]) {
+  using flusher = new Wire(redisPort);
+  using reader = new Wire(redisPort);
+  for (const wire of [flusher, reader]) expect(await wire.ask(`SELECT ${database}`)).toBe(OK);
+  for (let from = 0; from < keys.length; from += 100) {
+    const pairs = keys.slice(from, from + 100).flatMap((key) => [key, "1"]);
+    expect(await flusher.ask(["MSET", ...pairs])).toBe(OK);
+  }
+  await flusher.send(encode("FLUSHDB"));
+  const isHidden = async () => (await reader.ask(`EXISTS ${keys[0]}`)) === ":0\r\n";
+  await waitUntil(isHidden, { what: "the flush to take effect", intervalMs: 1 });
+}
