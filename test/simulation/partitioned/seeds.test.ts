@@ -8,19 +8,16 @@ import { testSharing } from "../forwarded/sharing-test.ts";
 import type { RunSums } from "../result.ts";
 import { runClusterSeed } from "./run.ts";
 
-const SEEDS_PER_TEST = byTier({ quick: 5, all: 8 });
-const TESTS = byTier({ quick: 1, all: 4 });
-const FIRSTS = Array.from({ length: TESTS }, (_, at) => SEED + at * SEEDS_PER_TEST);
+const SEEDS = Array.from({ length: byTier({ quick: 5, all: 32 }) }, (_, at) => SEED + at);
 const sums: RunSums[] = [];
 const hashes = new Map<number, string>();
 
-test.each(FIRSTS)("clusters hold all invariants under random faults, from seed %d", (first) => {
-  for (let seed = first; seed < first + SEEDS_PER_TEST; seed++) {
-    const result = runClusterSeed({ seed });
-    expect(result.violation === undefined ? "" : formatVerdict(result)).toBe("");
-    sums.push(result.sums);
-    hashes.set(seed, result.hash);
-  }
+// Each seed is a test, so that the timeout limits one run and not the sum of many.
+test.each(SEEDS)("clusters hold all invariants under random faults, from seed %d", (seed) => {
+  const result = runClusterSeed({ seed });
+  expect(result.violation === undefined ? "" : formatVerdict(result)).toBe("");
+  sums.push(result.sums);
+  hashes.set(seed, result.hash);
 });
 
 testSharing(sums);
