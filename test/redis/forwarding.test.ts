@@ -61,7 +61,11 @@ describe("in a group with automatic failover", () => {
     const follower = group[1];
     using stack = new DisposableStack();
     const wires = times(100, () => stack.use(dial(follower)));
-    await Promise.all(wires.map((wire) => wire.ask("SET opened 1")));
+    // A turn has 4 ms for clients. Until its code is compiled, a busy follower fits few commands
+    // into that time, and sends a message for each few.
+    for (let round = 0; round < 10; round++) {
+      await Promise.all(wires.map((wire, at) => wire.ask(`SET warm${at} ${round}`)));
+    }
     const before = await metric(follower, "kvnode_link_sent_messages_total");
     // Frozen, the follower finds all commands waiting in one turn.
     follower.kill("SIGSTOP");
