@@ -106,7 +106,13 @@ export interface Dialer {
  */
 export class DialError extends Error {}
 
-let dialer: Dialer = { open: (_, connect) => connect(undefined), tlsFor: () => undefined };
+/** The dialer of a process that has not called `useDialer`. It uses neither TLS nor a secret. */
+export const PLAIN_DIALER: Dialer = {
+  open: (_, connect) => connect(undefined),
+  tlsFor: () => undefined,
+};
+
+let dialer = PLAIN_DIALER;
 
 /** Makes `next` open all later connections from this process to other nodes. */
 export function useDialer(next: Dialer): void {

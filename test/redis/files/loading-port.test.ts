@@ -5,6 +5,7 @@ import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Redis } from "ioredis";
 import { countingLogger, silentLogger } from "#base/logging/log.ts";
+import { PLAIN_DIALER, useDialer } from "#base/net/dial.ts";
 import { systemClock } from "#base/scheduling/system-clock.ts";
 import { TimeSlice } from "#base/scheduling/time-slice.ts";
 import { readConfig } from "#server/redis-server/config/read.ts";
@@ -52,6 +53,8 @@ async function loading(directory: string, steps: number, env: Record<string, str
   const embedder = { started: started.resolve, stops: stops.promise };
   const logger = countingLogger(silentLogger, systemClock);
   const cleanup = new DisposableStack();
+  // A node with a password secures all connections of this process, which later test files share.
+  cleanup.defer(() => useDialer(PLAIN_DIALER));
   const loadingPort = await prepareLoadingPort(translation, logger, cleanup);
   const held = holdAfter(steps);
   const input = { ...translation, configured: translation.settings, logger, embedder, loadingPort };
