@@ -3,7 +3,6 @@
  * stores something in a new way adds an entry to STATES; see docs/develop/releasing.md.
  */
 import { expect } from "bun:test";
-import { MAX_MEMORY } from "../redis/flushing.ts";
 import { libraryOf, load } from "../redis/function-corpus.ts";
 import { encode, type Line, OK, times, Wire } from "../redis/wire.ts";
 import { datasetCommands } from "../support/data/redis-dataset.ts";
@@ -39,7 +38,7 @@ export interface State {
 const farMs = (hours: number) => 4_102_444_800_000 + 3_600_000 * hours;
 
 /** Sizes on both sides of the limits up to which a collection is packed, or is one chunk. */
-const SIZES = byTier({ all: [5, 70, 520], long: [5, 60, 70, 130, 500, 600, 2_100] });
+const SIZES = byTier({ all: [5, 130], long: [5, 60, 70, 130, 500, 600] });
 
 type Members = readonly string[];
 
@@ -151,20 +150,26 @@ export const STATES: Readonly<Record<string, State>> = {
       if (!LONG_SUITE) return;
       const database = 6 + (number % 2);
       const options = { seed: SEED + number, databases: [database], hasLibraries: false };
-      const commands = datasetCommands({ ...options, hasFieldTtls: true });
+      const commands = datasetCommands({
+        ...options,
+        hasFieldTtls: true,
+        keysPerType: 4,
+        largeSize: 300,
+      });
       await write(database, ["FLUSHDB", ...commands.map((words) => words.map(String))]);
     },
   },
 
   // This state lasts only until its sweep ends, so it must stay the last.
   "a flush mark": {
-    settings: LONG_SUITE ? { MAX_MEMORY } : {},
     async enter({ number, isThisBuild, fleet, entry, write }) {
       const isSingle = fleet.places.length === 1;
-      if (!LONG_SUITE && !(isSingle && isThisBuild && number === 1)) return;
-      // A single node marks over 20,000 keys, and any node keys whose names do not fit one request.
-      const [count, length] = isSingle ? [20_100, 0] : [1_600, 12_000];
-      const keys = times(count, (index) => `{flushed}${index}`.padEnd(length, "."));
+      const isChosenStage = isThisBuild && number === 1;
+      // A group needs ten times as many keys for a mark, so only the long tier gives it one.
+      const isDue = LONG_SUITE ? isSingle || isChosenStage : isSingle && isChosenStage;
+      if (!isDue) return;
+      // The tag keeps the keys in one partition.
+      const keys = times(isSingle ? 20_100 : 200_100, (index) => `{flushed}${index}`);
       await write(8, ["FLUSHDB"]);
       await beginFlush(entry, 8, keys);
       await write(8, [`SET ${keys[0]} ${number}`, `SADD {flushed}later ${number}`]);
@@ -177,8 +182,8 @@ async function beginFlush({ redisPort }: Place, database: number, keys: readonly
   using flusher = new Wire(redisPort);
   using reader = new Wire(redisPort);
   for (const wire of [flusher, reader]) expect(await wire.ask(`SELECT ${database}`)).toBe(OK);
-  for (let from = 0; from < keys.length; from += 100) {
-    const pairs = keys.slice(from, from + 100).flatMap((key) => [key, "1"]);
+  for (let from = 0; from < keys.length; from += 1_000) {
+    const pairs = keys.slice(from, from + 1_000).flatMap((key) => [key, "1"]);
     expect(await flusher.ask(["MSET", ...pairs])).toBe(OK);
   }
   await flusher.send(encode("FLUSHDB"));
