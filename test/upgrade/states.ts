@@ -38,7 +38,7 @@ export interface State {
 const farMs = (hours: number) => 4_102_444_800_000 + 3_600_000 * hours;
 
 /** Sizes on both sides of the limits up to which a collection is packed, or is one chunk. */
-const SIZES = byTier({ all: [5, 130], long: [5, 60, 70, 130, 500, 600] });
+const SIZES = byTier({ all: [5, 70, 520], long: [5, 60, 70, 130, 500, 600] });
 
 type Members = readonly string[];
 
