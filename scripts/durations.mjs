@@ -1,6 +1,6 @@
 /**
- * How long each test file takes. The durations balance the shards, and decide which files start
- * first. They are wall-clock seconds on a busy machine, so only their proportions matter.
+ * How long each test file takes, for balancing the shards. The durations are wall-clock seconds on
+ * a busy machine, so only their proportions matter.
  */
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";

@@ -1,10 +1,11 @@
 /** Runs `bun test` on a tier or on selected files, and adds up the results. */
 import { randomInt } from "node:crypto";
-import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync, rmSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
-import { expectedSecondsOf, reportedSecondsOf } from "./durations.mjs";
+import { reportedSecondsOf } from "./durations.mjs";
 import { BUN } from "./install.mjs";
+import { writeTimings } from "./start-order.mjs";
 import { runInForeground, stepLine } from "./steps.mjs";
 
 /** Tests spend time waiting, so workers outnumber cores. Those of real processes wait longest. */
@@ -13,11 +14,6 @@ const WORKERS_MAX = 8;
 const REPORTS = join("dist", "reports");
 const SLOWEST_SHOWN = 10;
 const EXIT_INTERRUPTED = 130;
-/**
- * In a run with the rehearsal, the upgrade tests claim at most this duration, so that they start
- * later. Beside it, the steady loads of both would last twice as long, and cost twice the CPU time.
- */
-const UPGRADE_SECONDS_MAX = 35;
 
 /** Tells bun-test.mjs that a task has started this run, so that it is not handed over again. */
 export const PREPARED = { TEST_PREPARED: "1" };
@@ -81,25 +77,6 @@ export function runInParallel(run) {
   const tuning = { ...LATE_JIT, ...FEWER_PAGE_FAULTS, ...FEWER_COLLECTIONS };
   const env = { ...run.env, ...tuning, TEST_WORKERS: workers };
   return runTests({ ...run, args, env });
-}
-
-/**
- * Writes the file from which Bun learns what to start first, and returns its path. A long file that
- * started last would keep the run waiting while the other workers are idle.
- *
- * @param {string[]} files
- */
-function writeTimings(files) {
-  const path = join("dist", "timings.json");
-  const hasRehearsal = files.includes("test/rehearsal/rehearsal.test.ts");
-  const timings = expectedSecondsOf(files, "all").map(({ file, seconds }) => {
-    const isDelayed = hasRehearsal && file.startsWith("test/upgrade/");
-    const claimed = isDelayed ? Math.min(seconds, UPGRADE_SECONDS_MAX) : seconds;
-    return [file, Math.round(1000 * claimed)];
-  });
-  mkdirSync("dist", { recursive: true });
-  writeFileSync(path, JSON.stringify({ version: 1, files: Object.fromEntries(timings) }));
-  return path;
 }
 
 /**
