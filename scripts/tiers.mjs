@@ -47,6 +47,7 @@ export const LISTED = {
     "unit/server/redis/growth.test.ts",
     "unit/core/replication/cache.test.ts",
     "unit/core/replication/resources/memory.test.ts",
+    "unit/core/replication/resources/reclaiming.test.ts",
     "unit/core/replication/stale-members.test.ts",
     "unit/core/storage/image.test.ts",
     // Each of these takes a few seconds of CPU time, for which `npm test` has no room.

@@ -17,6 +17,8 @@ export interface Chore {
 export interface Chores {
   /** Lengthens the lane's rest for work that a step leaves to the end of its turn. */
   charge(lane: LaneName, spentMs: number): void;
+  /** Lets the lane do without rests for a moment, because a client waits for its work. */
+  hurry(lane: LaneName): void;
   /** `work` returns whether it needs another step. It is not called once `owner` has ended. */
   chore(
     owner: { readonly hasEnded: boolean },

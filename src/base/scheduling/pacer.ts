@@ -16,6 +16,8 @@ export const STEP_MS = { besideClients: 1, alone: 2 };
 const REST = 4;
 /** The node has clients for this long after a request. So a monitor's polls cost little time. */
 export const CLIENTS_STAY_MS = 25;
+/** `hurry` lasts this long. Whoever still waits then calls it again. */
+const HURRY_MS = 50;
 /** If long turns keep delaying the steps, these take a share of that delay, so that work ends. */
 const DELAYED = { share: 1 / 3, stepMsMax: 50 };
 /** A longer step has probably met a stall of the machine, which its task must not pay for. */
@@ -63,6 +65,10 @@ export class Pacer implements Chores {
 
   charge(lane: LaneName, spentMs: number): void {
     this.#lanes[lane].charge(spentMs);
+  }
+
+  hurry(lane: LaneName): void {
+    this.#lanes[lane].hurriesUntilMs = this.#clock.nowMs() + HURRY_MS;
   }
 
   /**
@@ -115,6 +121,8 @@ export class Pacer implements Chores {
 
 /** Tasks that share one sequence of steps and rests. The one that has used least goes first. */
 class Lane {
+  /** No rest that would end before this time is taken. */
+  hurriesUntilMs = Number.NEGATIVE_INFINITY;
   readonly #clock: PacerClock;
   readonly #aloneAtMs: () => number;
   readonly #mustGain: boolean;
@@ -159,7 +167,8 @@ class Lane {
   }
 
   get #restEndsAtMs(): number {
-    return Math.min(this.#restsUntilMs, this.#aloneAtMs());
+    const endsAtMs = Math.min(this.#restsUntilMs, this.#aloneAtMs());
+    return endsAtMs < this.hurriesUntilMs ? Number.NEGATIVE_INFINITY : endsAtMs;
   }
 
   readonly #schedule = (): void => {

@@ -27,6 +27,7 @@ import { type MemoryGuard, SMALL_WRITE_BYTES } from "./memory-guard.ts";
 import type { Receipts } from "./once/receipts.ts";
 import type { Polls } from "./polls.ts";
 import { type KeyFilter, type Request, rejectOrThrow, UNWRITTEN } from "./request.ts";
+import { AwaitsRoom, type RoomWaits } from "./room-waits.ts";
 import type { StoredClock } from "./stored-clock.ts";
 import { ANY_KEY } from "./undeclared-keys.ts";
 import { type Interpreter, type OpenBatch, type Trace, View } from "./view.ts";
@@ -55,6 +56,7 @@ export interface BatchParts {
   readonly leader: Proposer;
   readonly clock: StoredClock;
   readonly guard: MemoryGuard;
+  readonly roomWaits: RoomWaits;
   readonly queues: KeyQueues;
   readonly interpreter: Interpreter;
   readonly cleanup: Cleanup;
@@ -153,7 +155,8 @@ export class Batch implements Waiter, KeyFilter, OpenBatch {
 
   /**
    * Evaluates a request whose reads all pass. Throws if writes are being refused. Returns false if
-   * it turned out to need other keys, for which it must wait. That evaluation has no effect.
+   * it turned out to need other keys, for which it must wait. That evaluation has no effect, and
+   * neither has one after which the request waits for memory.
    */
   add(request: Request): boolean {
     const view = this.#newView(request.isSilent ? undefined : this.#parts.events.begin());
@@ -192,6 +195,10 @@ export class Batch implements Waiter, KeyFilter, OpenBatch {
       if (error === undefined) this.#join(request, view, undefined);
       else this.#refuse(request, error);
     } catch (thrown) {
+      if (thrown instanceof AwaitsRoom) {
+        this.#parts.roomWaits.add(request, thrown);
+        return true;
+      }
       this.#checkPending(thrown);
       const isFull = thrown instanceof KvError && thrown.code === "out_of_memory";
       if (!isFull || !request.isInDoubt) throw thrown;

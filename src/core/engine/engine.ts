@@ -34,6 +34,7 @@ import { Receipts } from "./once/receipts.ts";
 import { SettleRequest } from "./once/settle-request.ts";
 import { Polls } from "./polls.ts";
 import { type Request, rejectOrThrow } from "./request.ts";
+import { RoomWaits } from "./room-waits.ts";
 import { Serving } from "./serving.ts";
 import { Standstill } from "./standstill.ts";
 import { StoredClock } from "./stored-clock.ts";
@@ -69,10 +70,12 @@ class LeaderEngine implements Engine {
     this.evictor = new Eviction(leader, queues, events, waiters);
     const clock = new StoredClock(leader);
     const receipts = new Receipts(leader, clock);
+    const roomWaits = new RoomWaits({ leader, submit: this.#submitOrReject, hurry: this.#hurry });
     this.#parts = {
       leader,
       clock,
-      guard: new MemoryGuard(leader, this.evictor, receipts),
+      guard: new MemoryGuard(leader, { eviction: this.evictor, receipts, roomWaits }),
+      roomWaits,
       queues,
       interpreter,
       cleanup: new Cleanup(leader),
@@ -91,7 +94,12 @@ class LeaderEngine implements Engine {
   }
 
   get busy(): boolean {
-    return !this.#queues.empty;
+    return !this.#queues.empty || !this.#parts.roomWaits.isEmpty;
+  }
+
+  get deletedBytes(): number {
+    const { sweep, cleanup } = this.#parts;
+    return sweep.hasKeysLeft ? Number.POSITIVE_INFINITY : cleanup.pendingBytes;
   }
 
   get clockOriginMs(): number {
@@ -148,6 +156,7 @@ class LeaderEngine implements Engine {
     this.#parts.sweep.wake();
     if (this.#blocked.length + this.#parts.waiters.ready.size > 0) this.#advance();
     this.#parts.guard.retry();
+    this.#parts.roomWaits.review(this.#expiredMs);
   }
 
   tick(): void {
@@ -159,6 +168,7 @@ class LeaderEngine implements Engine {
     // The request for which a key is held may have timed out.
     if (this.#parts.waiters.ready.size > 0) this.#advance();
     this.#parts.guard.retry();
+    this.#parts.roomWaits.review(this.#expiredMs);
   }
 
   memorySettingsChanged(): void {
@@ -173,6 +183,7 @@ class LeaderEngine implements Engine {
   expire(nowMs: number): void {
     this.#expiredMs = nowMs;
     if (this.#blocked.some(({ deadlineMs }) => deadlineMs <= nowMs)) this.#advance();
+    this.#parts.roomWaits.review(nowMs);
   }
 
   end(error: () => KvError): void {
@@ -185,6 +196,7 @@ class LeaderEngine implements Engine {
     this.#blocked = [];
     this.#serving.stop();
     this.#parts.waiters.end(error);
+    this.#parts.roomWaits.end(error);
     for (const { request } of this.#queues.clear()) request.reject(error());
   }
 
@@ -209,6 +221,13 @@ class LeaderEngine implements Engine {
     } catch (error) {
       rejectOrThrow(request, error);
     }
+  };
+
+  readonly #hurry = (): void => {
+    this.#leader.pacer.hurry("gaining");
+    this.#leader.memory.releaseTombstones();
+    this.#parts.cleanup.tick();
+    this.#parts.sweep.wake();
   };
 
   readonly #isQueued = (key: string): boolean => this.#queues.has(key);

@@ -39,6 +39,8 @@ export interface Request {
   readonly isSilent?: boolean;
   /** Whether it is the leader's own, so that no client has asked for its writes. */
   readonly isUpkeep?: boolean;
+  /** Whether it can run again after a wait for memory. A blocked command can't. */
+  readonly mayAwaitRoom?: boolean;
   /** Whether it only sets or deletes one text value, and so needs no stored clock. */
   isPlain(): boolean;
   /** Runs it against the view. Throws a refusal if it must not be applied. */

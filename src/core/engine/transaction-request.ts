@@ -186,6 +186,10 @@ export class TransactionRequest implements Request {
     return new RecordedRefusal(error);
   }
 
+  get mayAwaitRoom(): boolean {
+    return true;
+  }
+
   get isSilent(): boolean {
     return this.#transaction.silent === true;
   }

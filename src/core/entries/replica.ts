@@ -117,6 +117,22 @@ export class Replica {
     return this.#data.tombstoneBytes;
   }
 
+  /** The same for the tombstones up to this sequence number. */
+  tombstoneBytesUpTo(sequence: number): number {
+    const { tombstones, tombstoneBytes } = this.#data;
+    const [oldest] = tombstones.above(0);
+    if (oldest === undefined || this.#data.records.sequence(oldest) > sequence) return 0;
+    return tombstoneBytes * (1 - tombstones.countAbove(sequence) / tombstones.size);
+  }
+
+  /**
+   * At least the part of `bytes` that clients have deleted, and that has no tombstones yet. Nothing
+   * counts the size of the keys that a flush hides, so it is infinite during one.
+   */
+  get deletedBytes(): number {
+    return this.flushMarks ? Number.POSITIVE_INFINITY : this.collections.orphans.bytes;
+  }
+
   /**
    * Tombstones up to this sequence number may be missing, so a replica that ends below it cannot
    * catch up from this one.

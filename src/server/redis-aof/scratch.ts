@@ -144,6 +144,7 @@ export class Scratch {
         this.#replica.forget(collections.keyAt(rank - 1));
       }
     }
+    if (collections.orphans.size > 0) collections.orphans.prune();
   }
 }
 

@@ -32,12 +32,23 @@ export interface MemoryPressure {
   readonly scope: EvictionScope;
   /** How many more bytes fit in the leader's node. It is negative above the limit. */
   readonly roomBytes: number;
+  /** By how many bytes the fullest node that matters exceeds its limit. It may be negative. */
+  readonly excessBytes: number;
+  /**
+   * At least the memory that the node will free without any eviction: that of deleted data, and of
+   * the tombstones that no member holds up. It is infinite while its size is unknown.
+   */
+  readonly reclaimableBytes: number;
+  /** How far above the limit that memory may take a node before writes wait for it. */
+  readonly reclaimableBytesMax: number;
   /** No longer value fits. It is finite only if the data has a lower limit than the process. */
   readonly valueBytesMax: number;
   /** Whether the full nodes have room for this many bytes, with this share of their overdraft. */
   fits(bytes: number, overdraftShare: number): boolean;
   /** Counts a refused request and returns its `out_of_memory` error. */
   refuse(): KvError;
+  /** Asks for the tombstones to be dropped now, instead of at the next tick. */
+  releaseTombstones(): void;
   evicted(keys: number): void;
   expired(keys: number): void;
   /** The other partitions on this node, which may have keys to evict. */

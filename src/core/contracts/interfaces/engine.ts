@@ -47,7 +47,9 @@ export interface Engine {
 
   /** Lets the other groups of the process evict keys from this one. */
   readonly evictor: Evictor;
-  /** Whether any request is waiting for earlier writes to commit. */
+  /** Like `Replica.deletedBytes`, by what the sweep and the cleanup know. */
+  readonly deletedBytes: number;
+  /** Whether any request is waiting for earlier writes to commit, or for memory. */
   readonly busy: boolean;
   committed(): void;
   /** Called about twice a second. */

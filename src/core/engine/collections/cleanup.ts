@@ -21,6 +21,8 @@ import { PacedWrites } from "../paced-writes.ts";
 const EARLY_ABOVE_BYTES = 512 * 1024;
 /** Beyond this many suspects, all IDs are checked again instead. */
 const SUSPECTS_MAX = 50_000;
+/** A new leader checks this many IDs at once. */
+const FIRST_CHECKS = 64;
 /** The quota for a request with more writes than this would make a step too long. */
 const LARGE_WRITES = 4_000;
 /** Large writers wait above the first debt. Above the second, waiting has not been enough. */
@@ -59,6 +61,8 @@ export class Cleanup {
       stored: () => leader.replica.stored - this.#exempt,
     });
     leader.replica.collections.onReleased = this.suspect;
+    // Most stores have few large collections, and so know their orphans before the first write.
+    if (!leader.replica.isLoading) this.#findOrphans(FIRST_CHECKS);
   }
 
   readonly suspect = (id: string): void => {
@@ -109,6 +113,12 @@ export class Cleanup {
     return hasChecked && this.#orphans.length + this.#suspects.length === 0;
   }
 
+  /** At least the memory of the members that it will delete. It is infinite while unknown. */
+  get pendingBytes(): number {
+    const isKnown = this.#sweepFrom === undefined;
+    return isKnown ? this.#leader.replica.collections.orphans.bytes : Number.POSITIVE_INFINITY;
+  }
+
   #isSettled(orphan: Orphan | undefined): orphan is Orphan {
     if (orphan === undefined) return false;
     return this.#leader.commitWatermark >= orphan.awaited || INJECTED_BUG === "cleaned-early";
@@ -139,8 +149,9 @@ export class Cleanup {
       if (id !== undefined) ids.push(id);
     }
     for (const id of new Set(ids)) {
-      const isOrphan = collections.firstId(id) === id && !collections.isOwned(id);
-      if (isOrphan) this.#orphans.push({ id, awaited });
+      if (!collections.isOrphan(id)) continue;
+      collections.foundOrphan(id);
+      this.#orphans.push({ id, awaited });
     }
     return ids.length;
   }

@@ -34,6 +34,11 @@ export class FlushSweep {
     return !this.#leader.isCommitted(this.#mark);
   }
 
+  /** Whether it may find more hidden keys. */
+  get hasKeysLeft(): boolean {
+    return this.#mark !== undefined && this.#ranges.length > 0;
+  }
+
   /** Called right after a mark for these prefixes was proposed. */
   marked(prefixes: readonly string[]): void {
     const { replica, sequence } = this.#leader;

@@ -2,6 +2,7 @@
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
 import type { Proposer } from "../../contracts/interfaces/proposer.ts";
 import type { Entry, Write } from "../../entries/formats/entry.ts";
+import type { MemoryGuard } from "../memory-guard.ts";
 import type { StoredClock } from "../stored-clock.ts";
 import type { Receipts } from "./receipts.ts";
 import { isRecordKey } from "./request-record.ts";
@@ -21,6 +22,7 @@ interface Parts {
   readonly leader: Proposer;
   readonly clock: StoredClock;
   readonly receipts: Receipts;
+  readonly guard: MemoryGuard;
 }
 
 export class RecordExpiry {
@@ -34,8 +36,8 @@ export class RecordExpiry {
 
   /** Returns the keys of the records that are due, which is earlier if room is short. */
   due(limit: number): readonly string[] {
-    const { leader } = this.#parts;
-    const isFull = leader.memory.tight || leader.replica.internalKeys > FULL * REMEMBERED_MAX;
+    const { leader, guard } = this.#parts;
+    const isFull = guard.staysTight || leader.replica.internalKeys > FULL * REMEMBERED_MAX;
     const earlyMs = isFull ? REMEMBERED_MS - REMEMBERED_MS_MIN : 0;
     const nowMs = requestClockMs(leader.clockMs(), leader.downtime);
     const keys = leader.replica.expiredInternalKeys(nowMs + earlyMs, limit);

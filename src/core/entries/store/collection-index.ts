@@ -17,7 +17,13 @@ import {
   prefixOf,
   SCORED_KIND,
 } from "../collections/member-entry.ts";
-import { CHUNKS_CODE, ID_LENGTH, PACKED_MARK } from "../collections/metadata.ts";
+import {
+  CHUNKS_CODE,
+  ID_LENGTH,
+  MEMBER_BYTES,
+  memoryOfMembers,
+  PACKED_MARK,
+} from "../collections/metadata.ts";
 import { sortableAt } from "../collections/sortable.ts";
 import { storedValueIn, valueStartAt } from "../formats/body.ts";
 import type { Entry } from "../formats/entry.ts";
@@ -27,6 +33,7 @@ import { type BulkIndex, WORD_BYTES } from "./bulk-sort.ts";
 import type { EntryStore } from "./entry-store.ts";
 import type { ExpiryIndex } from "./expiry-index.ts";
 import { type Gathering, LazyIndex } from "./lazy-index.ts";
+import { Orphans } from "./orphans.ts";
 import { difference, RankedIndex } from "./ranked-index.ts";
 import type { Records } from "./records.ts";
 import { ScoreProbe, scoredWord } from "./score-probe.ts";
@@ -35,6 +42,8 @@ import { ScoreProbe, scoredWord } from "./score-probe.ts";
 export const AFTER_ALL = "\u0100";
 
 const AFTER_CHUNKS = CHUNKS_CODE + AFTER_ALL;
+/** The size of an orphan without metadata is estimated from this many members. */
+const ORPHAN_SAMPLES = 16;
 
 /** All indexes share it, because searches are synchronous. */
 const scoreProbe = new ScoreProbe();
@@ -42,6 +51,7 @@ const scoreProbe = new ScoreProbe();
 export class CollectionIndex {
   /** Called with the ID of a collection whose key has been deleted or replaced. */
   onReleased: ((id: string) => void) | undefined;
+  readonly orphans = new Orphans((id) => this.isOrphan(id));
   readonly #store: EntryStore;
   readonly #records: Records;
   readonly #fieldExpiries: ExpiryIndex;
@@ -182,6 +192,26 @@ export class CollectionIndex {
     return number !== undefined && this.#compareOwner(number, 0) === 0;
   }
 
+  /** Whether this collection has members, but no key. */
+  isOrphan(id: string): boolean {
+    return this.firstId(id) === id && !this.isOwned(id);
+  }
+
+  /** Accounts for an orphan whose key this replica has not seen go. */
+  foundOrphan(id: string): void {
+    if (this.orphans.has(id)) return;
+    const start = this.rank(prefixOf(id));
+    const count = this.rank(prefixOf(id) + AFTER_ALL) - start;
+    const samples = Math.min(count, ORPHAN_SAMPLES);
+    let sampledBytes = 0;
+    for (let at = 0; at < samples; at++) {
+      const number = this.#members.ordered().at(start + Math.floor((at * count) / samples));
+      const { bodyStart, bodyEnd } = this.#records.body(number);
+      sampledBytes += MEMBER_BYTES + bodyEnd - bodyStart;
+    }
+    this.orphans.add(id, Math.ceil((sampledBytes * count) / samples));
+  }
+
   ownerOf(id: string): string | undefined {
     return this.isOwned(id) ? this.#records.key(this.#owners.first() as number) : undefined;
   }
@@ -228,8 +258,10 @@ export class CollectionIndex {
       if (this.#isMember(number)) this.#members.remove(number);
     } else if (this.#records.isPacked(number)) this.#packed -= 1;
     else {
-      const id = this.#idIn(number);
+      const metadata = storedValueIn(this.#records.body(number)) as string;
+      const id = metadata.slice(0, ID_LENGTH);
       this.#ownersAt(id).remove(number);
+      this.orphans.add(id, memoryOfMembers(metadata));
       this.onReleased?.(id);
     }
   }

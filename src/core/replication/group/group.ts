@@ -37,6 +37,9 @@ import { reportOf } from "./group-report.ts";
 import { GroupState } from "./group-state.ts";
 import { GroupWatches } from "./group-watches.ts";
 
+/** A follower checks its orphans at each tick, and after each turn while it has more than this. */
+const UNCHECKED_ORPHANS_MAX = 256;
+
 export class Group implements Participant {
   /** Owns the timers of this replica, until `stop`. */
   readonly clock: Owner;
@@ -73,6 +76,14 @@ export class Group implements Participant {
     this.#createCache();
     this.watches = new GroupWatches(this.#state, this.reads.clockMs);
     this.#countMemory();
+    options.memory.groups.add(this);
+  }
+
+  /** See MemoryPressure. A follower relies on its leader, and drops tombstones when told to. */
+  get reclaimableBytes(): number {
+    if (this.replica.isLoading) return 0;
+    if (this.leader !== undefined) return this.leader.reclaimableBytes;
+    return this.follower.leadership === undefined ? 0 : this.replica.deletedBytes;
   }
 
   get role(): "leader" | "candidate" | "follower" {
@@ -209,6 +220,7 @@ export class Group implements Participant {
     this.#state.lostWrites.stop();
     this.watches.end();
     this.#countMemory();
+    this.#state.options.memory.groups.delete(this);
   }
 
   /** Stores the group record although it has not changed, which measures the disk. */
@@ -234,6 +246,7 @@ export class Group implements Participant {
     this.#checkDiskRoom();
     this.#state.clock.sync();
     this.#countMemory();
+    this.#pruneOrphans(0);
     this.#memoryReports.send(this.#countedBytes, true);
     this.#cache?.review();
     const { tombstoneLimits, options, holding } = this.#state;
@@ -364,10 +377,17 @@ export class Group implements Participant {
   turnEnded(): void {
     this.#state.replica.flush();
     this.#countMemory();
+    // A check sorts the newest members, which a follower can otherwise avoid; see LazyIndex.
+    this.#pruneOrphans(this.leader === undefined ? UNCHECKED_ORPHANS_MAX : 0);
     this.#memoryReports.send(this.#countedBytes, false);
     if (!this.clock.hasEnded) this.#cache?.review();
     this.leader?.turnEnded();
     this.barriers.turnEnded();
+  }
+
+  #pruneOrphans(ifMoreThan: number): void {
+    const { collections, isLoading } = this.replica;
+    if (collections.orphans.size > ifMoreThan && !isLoading) collections.orphans.prune();
   }
 
   #countMemory(): void {

@@ -169,6 +169,12 @@ export class GroupLeader {
     return this.#leader.pendingBytes;
   }
 
+  /** See MemoryPressure. Nothing is reclaimed while writes are refused. */
+  get reclaimableBytes(): number {
+    if (this.refusal !== undefined) return 0;
+    return this.engine.deletedBytes + this.#proposer.memory.droppableBytes;
+  }
+
   get exemptBytes(): number {
     return this.#leader.exemptBytes;
   }

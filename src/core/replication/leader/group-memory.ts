@@ -13,6 +13,7 @@ import type { EvictionPolicy, Evictor, MemoryPressure } from "../../contracts/ap
 import type { EvictionScope } from "../../entries/keys/databases.ts";
 import { dataLimitOf, limitFor, type Memory, marginOf, overdraftOf } from "../resources/memory.ts";
 import { type MemoryReport, mustPause, roomAt } from "./follower-room.ts";
+import type { Progress } from "./progress.ts";
 import type { SendingParts } from "./sender.ts";
 
 /** Another partition evicts instead of this one if it has this many times as many keys. */
@@ -22,6 +23,8 @@ const LARGER_FACTOR = 1.25;
  * tombstones would take a cache further above its limit the faster it is written.
  */
 const EVICTIONS_PER_HEARTBEAT = 1_024;
+/** Memory that awaits reclaiming may take this share of the overdraft. Workers get the rest. */
+const RECLAIMABLE_SHARE = 1 / 2;
 
 /** A follower that has reported its memory on the current connection. */
 interface Reporter {
@@ -87,6 +90,39 @@ export class GroupMemory implements MemoryPressure {
     return this.#own.roomBytes;
   }
 
+  get excessBytes(): number {
+    let { roomBytes } = this;
+    if (!this.#followerTight) return -roomBytes;
+    for (const reporter of this.#reporters) {
+      const matters = this.#evictsForAll && !reporter.paused && this.#isMember(reporter);
+      if (!matters && reporter !== this.#neededReporter) continue;
+      roomBytes = Math.min(roomBytes, this.#roomOf(reporter));
+    }
+    return -roomBytes;
+  }
+
+  get reclaimableBytes(): number {
+    return this.#own.reclaimableBytes;
+  }
+
+  get reclaimableBytesMax(): number {
+    const { limitBytes } = this.#neededReporter?.report ?? this.#own;
+    return RECLAIMABLE_SHARE * overdraftOf(Math.min(limitBytes, this.#own.limitBytes));
+  }
+
+  /** The memory of this group's tombstones, except those that a slow or absent member lacks. */
+  get droppableBytes(): number {
+    const { leader, leadership, sender, replicationTimeoutMs } = this.#parts;
+    const { replica } = leadership;
+    if (replica.tombstones === 0) return 0;
+    // A write can afford to wait for the tombstones that are on their way to such a follower.
+    const keepsUp = ({ removed, connected, synced, watermark }: Readonly<Progress>) =>
+      removed || (connected && synced && sender.lagMs(watermark) < replicationTimeoutMs / 2);
+    const isHeldUp = sender.purge.awaitsReplica || !leader.followers.every(keepsUp);
+    const { stableWatermark } = sender.purge;
+    return isHeldUp ? replica.tombstoneBytesUpTo(stableWatermark) : replica.tombstoneBytes;
+  }
+
   get valueBytesMax(): number {
     return this.#own.valueBytesMax;
   }
@@ -127,6 +163,10 @@ export class GroupMemory implements MemoryPressure {
     this.#evictionsLeft -= keys;
     if (this.#evictionsLeft > 0) return;
     this.#evictionsLeft = EVICTIONS_PER_HEARTBEAT;
+    this.releaseTombstones();
+  }
+
+  releaseTombstones(): void {
     this.#parts.sender.requestHeartbeat();
   }
 
@@ -203,6 +243,11 @@ export class GroupMemory implements MemoryPressure {
     }
   }
 
+  /** Workers fill unevenly, so a primary evicts for any of them to keep all replicas current. */
+  get #evictsForAll(): boolean {
+    return this.#parts.leader.assigned && this.eviction !== "none";
+  }
+
   /** Other partitions may have other followers, so evicting there may not help this one's. */
   get #needsOwnKeys(): boolean {
     return this.#needed !== undefined && isOverfull(this.#needed);
@@ -229,10 +274,8 @@ export class GroupMemory implements MemoryPressure {
     const othersSuffice = others.length >= leader.writeQuorum;
     const last = needed.findLast(({ index }) => !othersSuffice || leader.followers[index]?.synced);
     this.#neededReporter = last;
-    // Workers fill unevenly, so a primary evicts for any of them to keep all replicas up to date.
-    const evictsForAll = leader.assigned && this.eviction !== "none";
     this.#followerTight =
-      last !== undefined || (evictsForAll && full.some(({ paused }) => !paused));
+      last !== undefined || (this.#evictsForAll && full.some(({ paused }) => !paused));
     for (const reporter of this.#reporters) {
       this.#setPaused(reporter, this.#mustPause(reporter, needed.includes(reporter)));
     }

@@ -25,8 +25,11 @@ const SLACK = { share: 0.2, bytesMax: 32 * MIB };
 const MARGIN_SHARE = 1 / 16;
 /** The overdraft ends at this multiple of the limit. The rest up to 1.25 is left for requests. */
 const OVERDRAFT_FACTOR = 1.1;
-/** A worker waits for the deletes that it has asked for, or it would ask for them again. */
-const EXCESS = { everyMs: 50, bytesMax: MIB };
+/**
+ * A worker waits for the deletes that it has asked for, or it would ask for them again. Meanwhile
+ * it asks only for what it has gained since, in steps of this share of its margin.
+ */
+const EXCESS = { everyMs: 50, bytesMax: MIB, marginShare: 1 / 4 };
 /** The size of a cache is estimated from this many keys. */
 const SIZE_SAMPLES = 256;
 /** Limits this close count as equal, because the defaults of similar machines differ a little. */
@@ -80,6 +83,8 @@ export class Memory {
   isCache = false;
   /** The groups that this process leads, and in a cache, the partitions that it follows. */
   readonly evictors = new Set<Evictor>();
+  /** Every group of this process. */
+  readonly groups = new Set<{ readonly reclaimableBytes: number }>();
   /** By address, the EVICTION_DATABASES of the nodes that protect more than this one. */
   readonly otherDatabases = new Map<string, readonly number[]>();
   /** See MemoryStatus. */
@@ -97,6 +102,8 @@ export class Memory {
   #cacheBytes = 0;
   #refusedAtTick = 0;
   #excessDueMs = 0;
+  /** The lowest `dataBytes` since `evictExcess` last asked for deletes. */
+  #dataBytesLow = 0;
   /** Whether `memory.full` was logged, and `memory.available` not yet. */
   #warned = false;
   /** By node, the last differing limit that was logged. */
@@ -144,6 +151,13 @@ export class Memory {
   /** How many more `Replica.bytes` fit. It is negative above the limit. */
   get roomBytes(): number {
     return this.dataLimitBytes - this.#dataBytes;
+  }
+
+  /** See MemoryPressure. */
+  get reclaimableBytes(): number {
+    let bytes = 0;
+    for (const { reclaimableBytes } of this.groups) bytes += reclaimableBytes;
+    return bytes;
   }
 
   /** The estimate of the whole process's memory. */
@@ -201,14 +215,19 @@ export class Memory {
 
   /**
    * Makes room on a worker for the writes of other primaries and for replicas that move to it.
-   * Tombstones go away by themselves.
+   * Tombstones and deleted data go away by themselves.
    */
   evictExcess(nowMs: number): void {
-    if (nowMs < this.#excessDueMs) return;
-    this.#excessDueMs = nowMs + EXCESS.everyMs;
-    let bytes = -this.roomBytes - marginOf(this.limitBytes) / 4;
-    for (const { tombstoneBytes } of this.#replicas()) bytes -= tombstoneBytes;
-    bytes = Math.min(bytes, EXCESS.bytesMax);
+    const stepBytes = EXCESS.marginShare * marginOf(this.limitBytes);
+    this.#dataBytesLow = Math.min(this.#dataBytesLow, this.#dataBytes);
+    const gainedBytes = this.#dataBytes - this.#dataBytesLow;
+    const isWaiting = nowMs < this.#excessDueMs;
+    if (isWaiting && gainedBytes <= stepBytes) return;
+    if (!isWaiting) this.#excessDueMs = nowMs + EXCESS.everyMs;
+    this.#dataBytesLow = this.#dataBytes;
+    let bytes = -this.roomBytes - stepBytes;
+    for (const replica of this.#replicas()) bytes -= replica.tombstoneBytes + replica.deletedBytes;
+    bytes = Math.min(bytes, EXCESS.bytesMax, isWaiting ? gainedBytes : bytes);
     for (let left = this.evictors.size; left > 0 && bytes > 0; left--) {
       bytes -= this.nextEvictor()?.evict(bytes) ?? 0;
     }
@@ -249,7 +268,7 @@ export class Memory {
     for (const it of replicas) this.#cacheBytes += it.evictable(this.scope).estimateBytes(samples);
     const isNormal = this.isCache && this.refusedWrites === this.#refusedAtTick;
     this.#refusedAtTick = this.refusedWrites;
-    if (this.full && !this.#warned && !isNormal) {
+    if (this.full && !this.#warned && !isNormal && this.reclaimableBytes <= -this.roomBytes) {
       this.#warned = true;
       this.#logger.warn("memory.full", { reason: this.#whyFull() });
     } else if (this.#warned && this.roomBytes > marginOf(this.limitBytes)) {

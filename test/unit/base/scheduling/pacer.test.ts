@@ -63,6 +63,17 @@ test("without clients, steps of 2 ms follow each other directly", async () => {
   expect([scene.clock.nowMs(), scene.longestMs("backup")]).toEqual([100, 2]);
 });
 
+test("a lane that is hurried takes no rests, but only for a moment", async () => {
+  const scene = new Scene();
+  scene.clients(() => 0.25);
+  scene.pacer.hurry("gaining");
+  scene.chore("cleanup", "gaining", 60);
+  await scene.clock.runTurns();
+  const gapsMs = scene.gapsMs("cleanup");
+  expect(Math.max(...gapsMs.slice(0, 30))).toBeLessThan(1);
+  expect(gapsMs.at(-1)).toBeGreaterThanOrEqual(4);
+});
+
 test("beside clients, a step takes 1 ms, and a rest of at least 4 ms follows", async () => {
   const scene = new Scene();
   scene.clients(() => 0.25);

@@ -37,7 +37,11 @@ export class ManualLeader implements Proposer {
     eviction: "none",
     scope: { databases: ALL_DATABASES, needsTtl: true },
     roomBytes: Number.POSITIVE_INFINITY,
+    excessBytes: Number.POSITIVE_INFINITY,
+    reclaimableBytes: 0,
+    reclaimableBytesMax: 0,
     fits: () => false,
+    releaseTombstones: () => {},
     refuse: () => refusal("out_of_memory", "The group is full."),
     valueBytesMax: Number.POSITIVE_INFINITY,
     evicted: () => {},
@@ -147,6 +151,7 @@ export class ManualLeader implements Proposer {
 
   readonly pacer: Proposer["pacer"] = {
     charge() {},
+    hurry() {},
     chore: (owner, _kind, work) => {
       const run = () => {
         if (!owner.hasEnded && work({ over: this.hasShortSteps })) this.#woken.add(run);

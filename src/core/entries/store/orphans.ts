@@ -1,0 +1,53 @@
+/**
+ * Accounts for *orphans*: the collections that have lost their key, and whose members the leader's
+ * cleanup has yet to delete. An orphan counts in full until its last member is gone.
+ */
+
+/** One call of `prune` checks at most this many IDs, which takes about a millisecond. */
+const CHECKS_MAX = 512;
+/** It also ends after this many IDs that are still orphans. */
+const KEPT_MAX = 4;
+
+export class Orphans {
+  readonly #isOrphan: (id: string) => boolean;
+  /** The memory of the members, by ID. The ID that was checked longest ago is first. */
+  readonly #sizes = new Map<string, number>();
+  #bytes = 0;
+
+  constructor(isOrphan: (id: string) => boolean) {
+    this.#isOrphan = isOrphan;
+  }
+
+  /** At least the memory of the known orphans. A replica knows none from before its start. */
+  get bytes(): number {
+    return this.#bytes;
+  }
+
+  get size(): number {
+    return this.#sizes.size;
+  }
+
+  has(id: string): boolean {
+    return this.#sizes.has(id);
+  }
+
+  /** Records an ID that may have become an orphan. */
+  add(id: string, bytes: number): void {
+    this.#bytes += bytes - (this.#sizes.get(id) ?? 0);
+    this.#sizes.set(id, bytes);
+  }
+
+  /** Forgets some of the IDs that have a key again, or no members. */
+  prune(): void {
+    let checksLeft = Math.min(CHECKS_MAX, this.#sizes.size);
+    let keptLeft = KEPT_MAX;
+    for (const [id, bytes] of this.#sizes) {
+      if (checksLeft-- === 0 || keptLeft === 0) return;
+      this.#sizes.delete(id);
+      if (this.#isOrphan(id)) {
+        this.#sizes.set(id, bytes);
+        keptLeft -= 1;
+      } else this.#bytes -= bytes;
+    }
+  }
+}

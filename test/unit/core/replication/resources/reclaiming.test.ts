@@ -1,0 +1,194 @@
+/** Writes to a group whose memory is full of deleted data, in virtual time. */
+import { afterEach, describe, expect, mock, spyOn, test } from "bun:test";
+import type { Operation } from "#core/contracts/requests/operations.ts";
+import { PacedWrites } from "#core/engine/paced-writes.ts";
+import { storedKey } from "#core/entries/keys/databases.ts";
+import type { NodeSettings } from "#core/replication/options.ts";
+import { limitFor, overdraftOf } from "#core/replication/resources/memory.ts";
+import { FLUSH_OPTIONS } from "#server/redis/commands/keys/flush-call.ts";
+import { callBy } from "#server/redis/commands/toolkit/plans.ts";
+import { createInterpreter } from "#server/redis/interpreter/interpreter.ts";
+import { times } from "../../../../redis/wire.ts";
+import { kvErrorOf } from "../../../../support/checks/kv-error.ts";
+import { MemoryCluster } from "../../../../support/in-process/memory-cluster.ts";
+import { operationsOf, PENDING, redisServer, stateOf } from "../../engine/redis-leader.ts";
+
+const server = redisServer();
+const SESSION = { server, protocol: 2, database: 0, token: undefined } as const;
+
+/** Sizes are in these units. Writes wait once about 90 of them are above the limit. */
+const UNIT = "v".repeat(50_000);
+const ROOM = 130;
+const MAX_MEMORY = limitFor(ROOM * UNIT.length);
+const SESSIONS = times(10, (index) => storedKey(1, `session${index}`));
+const MEMBERS = times(110, (index) => `m${index}`);
+
+afterEach(() => mock.restore());
+
+async function startGroup(settings: Partial<NodeSettings> = {}, followers = 2) {
+  const group = new MemoryCluster({ followers, writeQuorum: Math.min(1, followers) });
+  for (const member of group.members) {
+    member.interpreter = { run: createInterpreter({ server }).run };
+    Object.assign(member.settings, { maxMemoryBytes: MAX_MEMORY, ...settings });
+  }
+  await group.start();
+  const leader = () => group.members.find((it) => it.running && it.node.group.leader);
+  const start = async (operations: readonly Operation[]) =>
+    leader()?.service.execute({ conditions: [], operations, unversioned: true });
+  const send = (...words: string[]) => start(operationsOf(words, server));
+  const ask = (...words: string[]) => group.outcome(send(...words));
+  const pause = (ms: number) => group.clock.runUntil(() => false, ms);
+  const memory = () => (leader() ?? group.leader).node.memory;
+  async function fill(units: number, prefix = "page") {
+    for (let at = 0; at < units; at++) await ask("SET", `${prefix}${at}`, UNIT, "EX", "9999");
+  }
+  async function fillHash() {
+    for (const member of MEMBERS) await ask("HSET", "old", member, UNIT);
+  }
+  for (const key of SESSIONS) {
+    await group.outcome(start([{ do: "put", key, value: UNIT, type: "string", ttlMs: 1e6 }]));
+  }
+  return { group, start, send, ask, pause, memory, fill, fillHash };
+}
+
+type Group = Awaited<ReturnType<typeof startGroup>>;
+
+/** Stops the sweep and the cleanup, until the result is restored. */
+function holdReclaiming() {
+  return spyOn(PacedWrites.prototype, "wake").mockImplementation(() => {});
+}
+
+async function deleteLongKeys({ ask }: Group, beforeDeletes = () => {}) {
+  const keys = times(MEMBERS.length * 5, (index) => `${index}`.padEnd(UNIT.length / 5, "k"));
+  for (const key of keys) await ask("SET", key, "1");
+  beforeDeletes();
+  await ask("DEL", ...keys);
+}
+
+/** Each nearly fills the memory, and then deletes all that it has stored. */
+const DELETIONS: Record<string, (group: Group) => Promise<unknown>> = {
+  "a deleted hash": ({ fillHash, ask }) => fillHash().then(() => ask("DEL", "old")),
+  "a replaced hash": ({ fillHash, ask }) => fillHash().then(() => ask("SET", "old", "1")),
+  async "a hash that another has been renamed over"({ fillHash, ask }) {
+    await fillHash();
+    await ask("HSET", "new", "m", UNIT);
+    await ask("RENAME", "new", "old");
+  },
+  async "flushed keys"({ fill, group, start }) {
+    await fill(MEMBERS.length, "old");
+    const args = ["FLUSHDB", FLUSH_OPTIONS.mayMark, "0"];
+    await group.outcome(start([callBy(SESSION, { keys: [], args, writes: true })]));
+  },
+  tombstones: deleteLongKeys,
+};
+
+describe.each(["none", "lru"] as const)("with EVICTION=%s", (eviction) => {
+  test.each(Object.keys(DELETIONS))("the memory of %s is room for writes", async (name) => {
+    const group = await startGroup({ eviction });
+    await DELETIONS[name]?.(group);
+    await group.fill(MEMBERS.length);
+    expect(group.memory().status).toMatchObject({ evictedKeys: 0, refusedWrites: 0 });
+    const overdraftBytes = overdraftOf(MAX_MEMORY);
+    const peakBytesMax = limitFor(group.memory().dataLimitBytes + overdraftBytes / 2 + UNIT.length);
+    expect(group.memory().peakBytes).toBeLessThan(peakBytesMax);
+  });
+});
+
+test("a renamed collection, or one that is cleaned up, leaves no room", async () => {
+  const { ask, fill, fillHash, pause } = await startGroup();
+  await fillHash();
+  await ask("DEL", "old");
+  await pause(2_000);
+  await fillHash();
+  await ask("RENAME", "old", "new");
+  expect(await kvErrorOf(() => fill(12))).toMatchObject({ code: "out_of_memory" });
+});
+
+test("a cache returns to its limit after the eviction of a large collection", async () => {
+  const { fill, fillHash, ask, pause, memory } = await startGroup({ eviction: "expiring" });
+  await fillHash();
+  await ask("EXPIRE", "old", "100");
+  await fill(MEMBERS.length);
+  expect(memory().evictedKeys).toBe(1);
+  await fill(ROOM, "later");
+  await pause(2_000);
+  expect(Math.abs(memory().roomBytes)).toBeLessThan(2 * UNIT.length);
+});
+
+test("tombstones count while a member lacks them", async () => {
+  const group = await startGroup({ tombstoneMaxBytes: MAX_MEMORY });
+  await deleteLongKeys(group, () => group.group.stopFollowers(1));
+  expect(await kvErrorOf(() => group.fill(12))).toMatchObject({ code: "out_of_memory" });
+});
+
+test("a new leader finds the memory of collections deleted before its start", async () => {
+  const { group, ask, pause, fill, fillHash, memory } = await startGroup();
+  await fillHash();
+  holdReclaiming();
+  await ask("DEL", "old");
+  // An empty node gets only the tombstone, and never sees the collection's key.
+  group.follower(0).restart();
+  await pause(2_000);
+  group.leader.stop();
+  await group.outcome(group.follower(0).service.promote({ force: false }));
+  await pause(2_000);
+  await fill(50);
+  expect(memory().reclaimableBytes).toBeWithin(100 * UNIT.length, 120 * UNIT.length);
+});
+
+describe("a write that has to wait for reclaiming", () => {
+  const LARGE = UNIT.repeat(20);
+
+  async function startWaiting(followers = 2) {
+    const group = await startGroup({}, followers);
+    await group.fillHash();
+    const held = holdReclaiming();
+    await group.ask("DEL", "old");
+    await group.fill(90);
+    const waiting = group.send("SET", "page0", LARGE);
+    waiting.catch(() => {});
+    await group.pause(100);
+    expect(await stateOf(waiting)).toBe(PENDING);
+    return { ...group, held, waiting };
+  }
+
+  test("lets reads and deletes of its key pass, but no later write that adds data", async () => {
+    const { group, ask, send, pause, held, waiting } = await startWaiting();
+    expect((await ask("STRLEN", "page0"))?.results[0]?.value).toContain(`${UNIT.length}`);
+    await ask("DEL", "page0");
+    const later = send("SET", "small", "1");
+    await pause(100);
+    expect(await stateOf(later)).toBe(PENDING);
+    held.mockRestore();
+    await group.outcome(Promise.all([waiting, later]));
+    expect((await ask("STRLEN", "page0"))?.results[0]?.value).toContain(`${LARGE.length}`);
+  });
+
+  test("is refused at its deadline, with an error that clients retry", async () => {
+    const { group, waiting } = await startWaiting();
+    const error = await kvErrorOf(() => group.outcome(waiting));
+    expect(error).toMatchObject({ code: "overloaded", outcome: "refused" });
+  });
+
+  test("has no deadline on a single node", async () => {
+    const { group, pause, held, waiting } = await startWaiting(0);
+    await pause(10_000);
+    expect(await stateOf(waiting)).toBe(PENDING);
+    held.mockRestore();
+    await group.outcome(waiting);
+  });
+
+  test("gets the error of the cause when reclaiming can't advance", async () => {
+    const { group, ask, waiting } = await startWaiting();
+    group.stopFollowers(0, 1);
+    for (const write of [() => group.outcome(waiting, 100), () => ask("SET", "later", LARGE)]) {
+      expect(await kvErrorOf(write)).toMatchObject({ code: "not_enough_replicas" });
+    }
+  });
+
+  test("is refused when its leader stops", async () => {
+    const { group, waiting } = await startWaiting();
+    group.leader.stop();
+    expect(await kvErrorOf(() => group.outcome(waiting))).toMatchObject({ outcome: "refused" });
+  });
+});
