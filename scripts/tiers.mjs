@@ -182,6 +182,7 @@ export const EXTENDED = [
   "test/unit/core/storage/power-cut.test.ts",
   "test/unit/core/storage/snapshot-files.test.ts",
   "test/upgrade/first-start.test.ts",
+  "test/upgrade/flushes.test.ts",
   "test/upgrade/older-nodes.test.ts",
   "test/upgrade/redis-server.test.ts",
   "test/upgrade/rolling.test.ts",

@@ -11,6 +11,7 @@ import type { Deployment, DeployOptions } from "../systems/deployment.ts";
 import { startKvnode } from "../systems/kvnode.ts";
 import { startRedis } from "../systems/redis.ts";
 import { isInstalled } from "../systems/systems.ts";
+import { compareFlushes } from "./flush.ts";
 import { measureLaggingFailover } from "./lagging-failover.ts";
 import { compareRecovery } from "./recovery.ts";
 import { measureUsedQueue, USED_QUEUE } from "./used-queue.ts";
@@ -35,14 +36,15 @@ export const collections = defineSuite({
   about:
     "Measures the cost of commands on a large collection relative to a small one, the memory per " +
     "member beside Redis, and a queue that many jobs have passed through relative to a new one. " +
-    "Also compares the cost of a restart and of filling an empty follower with Redis, and " +
-    "measures a failover while a follower is far behind.",
+    "Also compares the cost of a restart, of filling an empty follower and of a flush with " +
+    "Redis, and measures a failover while a follower is far behind.",
   options: {
     only: common.only([
       "size",
       "memory",
       "queue",
       "recovery",
+      "flush",
       "failover",
       "disk-failover",
     ] as const),
@@ -50,6 +52,7 @@ export const collections = defineSuite({
     members: integer("--members <count>", "size of a large collection", [1_000, 1e7], [1e6, 32e3]),
     jobs: integer("--jobs <count>", "jobs that pass through the queue", [1e3, 1e9], [1e7, 1e5]),
     keys: integer("--keys <count>", "strings or members for recovery", [1_000, 1e7], [5e5, 2e4]),
+    flushed: integer("--flushed <count>", "keys that one node flushes", [1e3, 1e7], [3e5, 3e4]),
     idle: integer("--idle <seconds>", "pause before idle memory is read", [2, 600], [30, 2]),
     behind: integer("--behind <count>", "keys that a follower lacks", [1_000, 1e7], [1e6, 2e4]),
     rounds: common.rounds("rounds per case", 4, 1),
@@ -63,6 +66,7 @@ export const collections = defineSuite({
     if (only.includes("memory")) await compareMemory(session, types, members);
     if (only.includes("queue")) await measureUsedQueue(session, jobs, rounds);
     if (only.includes("recovery")) await compareRecovery(session, keys, options.idle * 1_000);
+    if (only.includes("flush")) await compareFlushes(session, options.flushed);
     if (only.includes("failover")) await measureLaggingFailover(session, behind, false);
     if (only.includes("disk-failover")) await measureLaggingFailover(session, behind, true);
   },

@@ -5,13 +5,17 @@
  */
 import type { Random } from "#base/random.ts";
 import type { KvService } from "#core/contracts/interfaces/service.ts";
+import type { PeerMessage } from "#core/contracts/protocol/messages.ts";
 import type { Operation } from "#core/contracts/requests/operations.ts";
 import type { TransactionAnswer } from "#core/contracts/requests/transaction.ts";
 import { bytesOf } from "#core/entries/formats/value.ts";
+import { compareVersions, type Version } from "#core/entries/formats/version.ts";
 import { storedKey } from "#core/entries/keys/databases.ts";
+import type { Node } from "#core/replication/node/node.ts";
 import { createStream } from "#playground/simulation/draw.ts";
-import { FLUSH_OPTIONS, isSweeping } from "#server/redis/commands/keys/flush-call.ts";
+import { FLUSH_OPTIONS, isHidden, isSweeping } from "#server/redis/commands/keys/flush-call.ts";
 import { chance, pick, untilNextMs } from "./draw.ts";
+import { faultOf } from "./invariants/flushed-replicas.ts";
 import { keyOf } from "./partitioned/world/keys.ts";
 import { asScript } from "./transactions/scripts.ts";
 import { callNode } from "./world/node-call.ts";
@@ -30,8 +34,13 @@ const PAGES = ["page-a", "page-b", "page-c"];
 const KINDS = ["write", "write", "write", "read", "read", "read", "flush", "mark", "mark"] as const;
 export type FlushRequest = (typeof KINDS)[number];
 
-type Parts = Readonly<{ service: KvService }>;
+type Parts = Readonly<{ service: KvService; node: Node }>;
 type Ended = (answer: TransactionAnswer | undefined, isRefused?: boolean) => void;
+
+/** Whether the run of this seed has flushes, unless it starts with a schedule. */
+export function hasFlushes(seed: number, random = createStream(seed, "flushes")): boolean {
+  return chance(random, SHARE_OF_RUNS);
+}
 
 export class FlushClients<M extends NodeMachine> {
   readonly #world: SimulatedWorld<M>;
@@ -48,6 +57,9 @@ export class FlushClients<M extends NodeMachine> {
   #flushedUpTo = 0;
   /** A flush without an answer may be applied at any later time. */
   #flushesInDoubt = 0;
+  /** The version of the last flush that has replied before its sweep. */
+  #answered: Version | undefined;
+  #checking: Disposable | undefined;
   #isWorking = false;
 
   constructor(world: SimulatedWorld<M>, partitions: number, partsOf: (of: ProcessOf<M>) => Parts) {
@@ -55,12 +67,13 @@ export class FlushClients<M extends NodeMachine> {
     this.#world = world;
     this.#partsOf = partsOf;
     this.#random = createStream(seed, "flushes");
-    this.#isUsed = schedule === "none" && chance(this.#random, SHARE_OF_RUNS);
+    this.#isUsed = schedule === "none" && hasFlushes(seed, this.#random);
     this.#keys = [...PAGES, "tag"].map((name) => storedKey(DATABASE, keyOf(name, 0, partitions)));
   }
 
   start(): void {
     this.#isWorking = true;
+    if (this.#isUsed) this.#checking = this.checkReplicas();
     for (let client = 0; this.#isUsed && client < CLIENTS; client++) this.#next();
   }
 
@@ -68,7 +81,27 @@ export class FlushClients<M extends NodeMachine> {
     this.#isWorking = false;
   }
 
-  /** Called when the faults have healed. Every sweep must end, and leave no old key behind. */
+  /** Checks each follower's replica whenever it acknowledges a message. */
+  checkReplicas(): Disposable {
+    const world = this.#world;
+    const check = (message: PeerMessage, from: number) => {
+      const process = message.type === "acknowledge" && world.machines[from]?.process;
+      const replica = process && this.#replicaOf(process as ProcessOf<M>);
+      if (!replica) return;
+      // Beside an earlier release, a mark ends as soon as its sweep is committed.
+      const answered = world.parameters.oldSlots.length === 0 ? this.#answered : undefined;
+      const fault = faultOf(replica, DATABASE, answered);
+      if (fault !== undefined) world.broken("flush", `${process.name} ${fault}`);
+    };
+    world.listeners.push(check);
+    return { [Symbol.dispose]: () => world.listeners.splice(world.listeners.indexOf(check), 1) };
+  }
+
+  #replicaOf(process: ProcessOf<M>) {
+    return this.#partsOf(process).node.groups.get(0)?.replica;
+  }
+
+  /** Called when the faults have healed. Every sweep and mark must end, and leave no old key. */
   conclude(): void {
     if (!this.#isUsed) return;
     let [isDone, isAsking] = [false, false];
@@ -88,6 +121,12 @@ export class FlushClients<M extends NodeMachine> {
     if (!this.#world.pollUntil(isConcluded, CONCLUDING_MS)) {
       this.#world.broken("flush", "a sweep does not end after the faults have healed");
     }
+    const leadsWithMark = (process: ProcessOf<M>) =>
+      this.#partsOf(process).node.groups.get(0)?.leader?.replica.flushMarks !== undefined;
+    if (!this.#world.pollUntil(() => !this.#world.processes.some(leadsWithMark), CONCLUDING_MS)) {
+      this.#world.broken("flush", "a mark does not end after the faults have healed");
+    }
+    this.#checking?.[Symbol.dispose]();
   }
 
   ask(slot: number, kind: FlushRequest, ended: Ended = () => {}): void {
@@ -122,11 +161,15 @@ export class FlushClients<M extends NodeMachine> {
   #flush(slot: number, keysMax: number, ended: Ended): void {
     const earlier = new Set(this.#applied);
     this.#flushesInDoubt += 1;
-    this.#send(slot, [callOf([FLUSH_OPTIONS.mayMark, `${keysMax}`], true)], (answer, isRefused) => {
+    const options = [FLUSH_OPTIONS.mayMark, `${keysMax}`, `${keysMax}`];
+    this.#send(slot, [callOf(options, true)], (answer, isRefused) => {
       if (answer !== undefined || isRefused) this.#flushesInDoubt -= 1;
       if (answer !== undefined) {
         this.#gone = this.#gone.union(earlier);
         this.#flushedUpTo = this.#writes;
+        const version = isHidden(answer.results) ? answer.version : null;
+        const isLast = version && compareVersions(version, this.#answered ?? version) >= 0;
+        if (isLast) this.#answered = version;
       }
       ended(answer);
     });

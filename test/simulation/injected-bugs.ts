@@ -103,6 +103,7 @@ const COLLECTION_BUGS = {
   "flush-unhidden": "requests see the keys of a large flush until the sweep has deleted them",
   "flush-uncommitted": "requests run while the mark of a flush is uncommitted",
   "flush-ended-early": "the mark of a flush is deleted before its sweep is committed",
+  "flush-ended-at-quorum": "the mark of a flush is deleted while a member lacks its sweep",
   "fields-removed-early": "expired fields are removed while their hash has an uncommitted write",
   "pop-unconfirmed": "a command that removes a member is answered before it is committed",
   "delivery-unconfirmed": "a blocked XREADGROUP is answered before its delivery is committed",

@@ -40,6 +40,11 @@ const farMs = (hours: number) => 4_102_444_800_000 + 3_600_000 * hours;
 /** Sizes on both sides of the limits up to which a collection is packed, or is one chunk. */
 const SIZES = byTier({ all: [5, 70, 520], long: [5, 60, 70, 130, 500, 600] });
 
+/** The tag keeps the keys in one partition. */
+const flushedKeys = (count: number) => times(count, (index) => `{flushed}${index}`);
+/** More than a single node or a group deletes in one batch. */
+const MARKED_KEYS = flushedKeys(20_100);
+
 type Members = readonly string[];
 
 /** How to add members to each type, and how to change the first and remove the second. */
@@ -160,24 +165,36 @@ export const STATES: Readonly<Record<string, State>> = {
     },
   },
 
+  "a store that a single node has dropped after a flush": {
+    async enter({ number, isThisBuild, fleet, entry, write }) {
+      if (fleet.places.length > 1 || !isThisBuild || !(LONG_SUITE || number <= 1)) return;
+      await write(9, ["FLUSHDB"]);
+      await beginFlush(entry, 9, MARKED_KEYS);
+      await write(9, [`SET ${MARKED_KEYS[0]} ${number}`]);
+    },
+  },
+
   // This state lasts only until its sweep ends, so it must stay the last.
   "a flush mark": {
     async enter({ number, isThisBuild, fleet, entry, write }) {
       const isSingle = fleet.places.length === 1;
       const isChosenStage = isThisBuild && number === 1;
-      // A group needs ten times as many keys for a mark, so only the long tier gives it one.
+      // A cluster needs ten times as many keys for a mark, and three nodes store those of a group.
       const isDue = LONG_SUITE ? isSingle || isChosenStage : isSingle && isChosenStage;
       if (!isDue) return;
-      // The tag keeps the keys in one partition.
-      const keys = times(isSingle ? 20_100 : 200_100, (index) => `{flushed}${index}`);
+      const keys = fleet.isPartitioned ? flushedKeys(200_100) : MARKED_KEYS;
       await write(8, ["FLUSHDB"]);
+      // Beside a watcher, a single node sweeps its store instead of dropping it.
+      const watch = await fetch(`${entry.url}/watch?prefix=unused`);
+      expect(watch.status).toBe(200);
+      void watch.text().catch(() => {});
       await beginFlush(entry, 8, keys);
       await write(8, [`SET ${keys[0]} ${number}`, `SADD {flushed}later ${number}`]);
     },
   },
 };
 
-/** Stores the keys, and resolves once a flush hides them. A group replies only after the sweep. */
+/** Stores the keys, and resolves once a flush hides them. A cluster replies only after the sweep. */
 async function beginFlush({ redisPort }: Place, database: number, keys: readonly string[]) {
   using flusher = new Wire(redisPort);
   using reader = new Wire(redisPort);

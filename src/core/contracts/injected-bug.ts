@@ -76,6 +76,7 @@ export type InjectedBug =
   | "flush-unhidden"
   | "flush-uncommitted"
   | "flush-ended-early"
+  | "flush-ended-at-quorum"
   | "fields-removed-early"
   | "pop-unconfirmed"
   | "delivery-unconfirmed"

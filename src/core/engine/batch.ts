@@ -109,6 +109,10 @@ export class Batch implements Waiter, KeyFilter, OpenBatch {
     return this.#parts.polls;
   }
 
+  get sweep(): FlushSweep {
+    return this.#parts.sweep;
+  }
+
   get pending(): PendingMembers {
     this.#pending ??= new PendingMembers(this.#leader.sequence + 1);
     return this.#pending;
@@ -273,7 +277,7 @@ export class Batch implements Waiter, KeyFilter, OpenBatch {
     if (INJECTED_BUG === "record-apart") proposeBeforeRecord(items, this.#leader);
     if (INJECTED_BUG === "chunk-apart") proposeFirstChunk(items, this.#leader);
     this.#sequence = this.#leader.propose(items, this);
-    if (this.#markedPrefixes) this.#parts.sweep.marked(this.#markedPrefixes);
+    if (this.#markedPrefixes) this.#parts.sweep.marked();
     this.#traces?.forEach((trace, key) => {
       trace.sequence = this.#sequence;
       this.#parts.traced.set(key, this.#sequence);
@@ -325,7 +329,7 @@ export class Batch implements Waiter, KeyFilter, OpenBatch {
     this.#parts.waiters.written(view.writes.items);
     this.#parts.events.written(view.writes, view.events);
     this.#parts.receipts.written(view.writes.items);
-    if (!request.isUpkeep) this.#parts.interpreter.wrote?.(view.writes.items);
+    if (!request.isUpkeep) this.#parts.interpreter.wrote?.(view.writes.items, view.markedKeys);
     if (this.#writes === undefined) {
       this.#writes = view.writes;
       this.client = view.client;

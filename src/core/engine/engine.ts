@@ -153,7 +153,7 @@ class LeaderEngine implements Engine {
     this.#expiry.committed();
     this.#excess.committed();
     this.#parts.cleanup.committed();
-    this.#parts.sweep.wake();
+    this.#parts.sweep.committed();
     if (this.#blocked.length + this.#parts.waiters.ready.size > 0) this.#advance();
     this.#parts.guard.retry();
     this.#parts.roomWaits.review(this.#expiredMs);

@@ -56,7 +56,7 @@ export class ExcessEviction {
 
   #portion(limit: number): number {
     // The sweep of a flush may free enough by itself.
-    if (!this.#isActive || this.#parts.leader.replica.flushMarks !== undefined) return 0;
+    if (!this.#isActive || this.#parts.leader.replica.hasHiddenKeys) return 0;
     const bytes = Math.min(this.#leftBytes, this.#excessBytes());
     // The size of tombstones is an upper bound, so some excess may show only once they are gone.
     this.#isActive = this.#parts.leader.memory.roomBytes < 0 && this.#eviction.evictableKeys > 0;

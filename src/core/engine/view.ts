@@ -26,6 +26,7 @@ import {
 } from "../entries/formats/entry.ts";
 import type { Piece } from "../entries/formats/json-string.ts";
 import type { PresentValue } from "../entries/formats/value.ts";
+import { databaseOf } from "../entries/keys/databases.ts";
 import { isInternal } from "../entries/keys/internal-keys.ts";
 import { ByKey } from "./by-key.ts";
 import { CheckedKeys } from "./checked-keys.ts";
@@ -55,6 +56,8 @@ export interface OpenBatch extends FreeKeys {
   /** Whether the key is committed, or written by this batch. */
   passes?(key: string): boolean;
   readonly polls?: Polls;
+  /** See FlushSweep. */
+  readonly sweep?: { readonly isRunning: boolean; readonly allowsEarlyReply: boolean };
   /** Whether the running request must wait before it uses this undeclared key. */
   mustAwait?(key: string): boolean;
 }
@@ -95,8 +98,8 @@ export interface Interpreter {
   isFlooded?(operations: readonly Operation[], sinceMs: number): boolean;
   /** Reports how long such a request has taken. */
   ran?(operations: readonly Operation[], spentMs: number): void;
-  /** Called with the writes of each client's request, before they are stored. */
-  wrote?: ((writes: readonly Write[]) => void) | undefined;
+  /** Called with each client's request before it is stored: its writes and `View.markedKeys`. */
+  wrote?: ((writes: readonly Write[], markedKeys: number) => void) | undefined;
   /** Called when a leadership ends. A forced election may then lose even its committed writes. */
   ended?(): void;
 }
@@ -132,6 +135,8 @@ export class View {
   effects: Map<string, () => void> | undefined;
   /** Set by `markFlushed`. */
   markedPrefixes: readonly string[] | undefined;
+  /** How many keys that mark hides. */
+  markedKeys = 0;
   readonly #source: ReadSource;
   readonly #batch: OpenBatch;
   readonly #earlier: ByKey<Write> | undefined;
@@ -166,6 +171,11 @@ export class View {
   /** The leadership that runs the request. */
   get leader(): Pick<ReadSource, "isCommitted"> {
     return this.#source;
+  }
+
+  /** Undefined outside the leader's engine. */
+  get sweep(): OpenBatch["sweep"] {
+    return this.#batch.sweep;
   }
 
   /** Undefined in a group. */
@@ -326,6 +336,12 @@ export class View {
 
   /** Like `deleteAll`, but it only hides the keys, from the next request on; see flush/. */
   markFlushed(prefixes: readonly string[]): void {
+    const { countsSinceFlush } = this.#source.replica;
+    for (const prefix of prefixes) {
+      // The listing includes what an earlier mark hides.
+      const shown = countsSinceFlush.of(databaseOf(prefix))?.keys ?? Number.POSITIVE_INFINITY;
+      this.markedKeys += Math.min(shown, this.listing.size(prefix));
+    }
     for (const prefix of prefixes) this.#source.observer?.flushes(prefix);
     this.put(FLUSH_KEY, { value: FlushMarks.format(prefixes, this.#source.replica.flushMarks) });
     this.markedPrefixes = prefixes;

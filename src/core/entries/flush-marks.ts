@@ -1,6 +1,7 @@
-/** The large flushes whose keys are not all deleted yet; see engine/flush/DESIGN.md. */
+/** The large flushes whose keys a member may still have; see engine/flush/DESIGN.md. */
 import { type Entry, versionOf } from "./formats/entry.ts";
 import { compareVersions, type Version } from "./formats/version.ts";
+import { clientKey, databaseOf } from "./keys/databases.ts";
 import { covers, INTERNAL_PREFIX } from "./keys/internal-keys.ts";
 
 export const FLUSH_KEY = `${INTERNAL_PREFIX}flush`;
@@ -10,6 +11,10 @@ interface StoredMark {
   readonly prefix: string;
   /** Absent if it is the entry's version, which a request does not know while it runs. */
   readonly version?: Version;
+}
+
+function isWhole({ prefix }: StoredMark): boolean {
+  return clientKey(prefix) === "";
 }
 
 export class FlushMarks {
@@ -33,6 +38,29 @@ export class FlushMarks {
 
   get prefixes(): string[] {
     return this.#marks.map(({ prefix }) => prefix);
+  }
+
+  /** The version of the last flush of each whole database. */
+  get databases(): Map<number, Version> {
+    const whole = this.#marks.filter(isWhole);
+    return new Map(whole.map(({ prefix, version }) => [databaseOf(prefix), version]));
+  }
+
+  /** Whether any flush has covered only a part of a database. */
+  get hasParts(): boolean {
+    return !this.#marks.every(isWhole);
+  }
+
+  /** The value of FLUSH_KEY without those flushes, or undefined if no other is left. */
+  withoutParts(): string | undefined {
+    const whole = this.#marks.filter(isWhole);
+    return whole.length === 0 ? undefined : JSON.stringify(whole);
+  }
+
+  /** Whether the last flush of this database has covered only a prefix. */
+  coversPartOf(database: number): boolean {
+    const last = this.#marks.findLast(({ prefix }) => databaseOf(prefix) === database);
+    return last !== undefined && !isWhole(last);
   }
 
   hides(entry: Entry | undefined): boolean {

@@ -5,11 +5,13 @@ import type { Entry } from "./formats/entry.ts";
 import type { ImageReader, ImageWriter } from "./formats/image.ts";
 import type { Piece } from "./formats/json-string.ts";
 import { unpacked } from "./formats/packed-entry.ts";
+import type { CountsSinceFlush } from "./indexes/counts-since-flush.ts";
 import type { ChangeListener } from "./indexes/digest.ts";
 import type { KeyUsage } from "./indexes/key-usage.ts";
 import { LiveKeys } from "./indexes/live-keys.ts";
 import type { Recent } from "./indexes/recent.ts";
 import { VersionIndex } from "./indexes/version-index.ts";
+import { ALL_DATABASES } from "./keys/databases.ts";
 import { CollectionIndex } from "./store/collection-index.ts";
 import { EntryStore } from "./store/entry-store.ts";
 import { NO_RECORD } from "./store/places.ts";
@@ -62,6 +64,38 @@ export class IndexedStore {
 
   get stored(): number {
     return this.#stored;
+  }
+
+  get sinceFlush(): CountsSinceFlush {
+    this.followFlushes();
+    return this.live.sinceFlush;
+  }
+
+  /** Notices a new flush mark, which costs the less the sooner it happens. */
+  followFlushes(): void {
+    const { store, live, byVersion } = this;
+    if (store.loadOrder === undefined) live.sinceFlush.follow(live.flushMarks, byVersion);
+  }
+
+  /** How many keys the marks of whole databases hide. */
+  get flushedKeys(): number {
+    const { live, sinceFlush } = this;
+    if (sinceFlush.isEmpty) return 0;
+    return ALL_DATABASES.reduce((sum, database) => {
+      const all = live.countsOf(database);
+      return sum + all.keys - (sinceFlush.of(database) ?? all).keys;
+    }, 0);
+  }
+
+  /** Returns a store that takes the place of this one, with the entries that a flush has left. */
+  withOnly(survivors: readonly Entry[]): IndexedStore {
+    const next = new IndexedStore();
+    for (const entry of survivors) next.put(entry);
+    next.#stored = this.#stored;
+    next.changedKeys = this.changedKeys + this.flushedKeys;
+    next.usage = this.usage?.copyFor(next);
+    next.collections.onReleased = this.collections.onReleased;
+    return next;
   }
 
   save(to: ImageWriter): void {

@@ -14,13 +14,15 @@ import { madeProgress } from "#base/progress.ts";
 import { BulkLoad } from "./bulk-load.ts";
 import { EvictableKeys } from "./evictable-keys.ts";
 import type { FlushMarks } from "./flush-marks.ts";
+import { type Survivors, survivorsOf } from "./flush-survivors.ts";
 import type { BodyBytes } from "./formats/body.ts";
 import type { Entry, WalkedEntry } from "./formats/entry.ts";
 import type { ImageReader, ImageWriter } from "./formats/image.ts";
 import type { Piece } from "./formats/json-string.ts";
 import { weightOf } from "./formats/packed-entry.ts";
 import type { IndexedStore } from "./indexed-store.ts";
-import type { CountsSinceFlush, DatabaseStats } from "./indexes/database-counts.ts";
+import type { CountsSinceFlush } from "./indexes/counts-since-flush.ts";
+import type { DatabaseStats } from "./indexes/database-counts.ts";
 import {
   type ChangeListener,
   type Digest,
@@ -32,7 +34,7 @@ import type { Recent } from "./indexes/recent.ts";
 import { RemovalHistory } from "./indexes/removals.ts";
 import { KeyRanks } from "./key-ranks.ts";
 import { type KeyRange, walkAll, walkRange } from "./key-walk.ts";
-import { ALL_DATABASES, databaseOf, type EvictionScope } from "./keys/databases.ts";
+import { ALL_DATABASES, type EvictionScope } from "./keys/databases.ts";
 import type { CollectionIndex } from "./store/collection-index.ts";
 import type { EntryStore, LoadOrder, RunStart } from "./store/entry-store.ts";
 import { ExpiryIndex } from "./store/expiry-index.ts";
@@ -60,6 +62,8 @@ export class Replica {
   #newest = 0;
   /** The highest epoch of any replicated entry ever stored, or -1. */
   #newestEpoch = -1;
+  /** How often `keepOnly` has replaced the store. */
+  #replacements = 0;
 
   get #data(): IndexedStore {
     return this.#buffer.flushed;
@@ -127,10 +131,10 @@ export class Replica {
 
   /**
    * At least the part of `bytes` that clients have deleted, and that has no tombstones yet. Nothing
-   * counts the size of the keys that a flush hides, so it is infinite during one.
+   * counts the size of the keys that a flush hides, so it is infinite while there are any.
    */
   get deletedBytes(): number {
-    return this.flushMarks ? Number.POSITIVE_INFINITY : this.collections.orphans.bytes;
+    return this.hasHiddenKeys ? Number.POSITIVE_INFINITY : this.collections.orphans.bytes;
   }
 
   /**
@@ -195,18 +199,17 @@ export class Replica {
 
   /** Counts the keys of one database. `nowMs` reads the group clock. */
   databaseStats(database: number, nowMs: () => number): DatabaseStats {
-    const { live } = this.#data;
-    return (live.sinceFlush.of(database) ?? live.countsOf(database)).stats(nowMs);
+    const { live, sinceFlush } = this.#data;
+    return (sinceFlush.of(database) ?? live.countsOf(database)).stats(nowMs);
   }
 
   get countsSinceFlush(): CountsSinceFlush {
-    return this.#data.live.sinceFlush;
+    return this.#data.sinceFlush;
   }
 
   /** Whether `databaseStats` includes keys that a flush hides. */
   countsHiddenKeys(database: number): boolean {
-    const isMarked = this.flushMarks?.prefixes.some((prefix) => databaseOf(prefix) === database);
-    return isMarked === true && this.countsSinceFlush.of(database) === undefined;
+    return this.flushMarks?.coversPartOf(database) === true;
   }
 
   /** How many internal keys have a value, apart from the members of collections. */
@@ -218,6 +221,12 @@ export class Replica {
   /** Set during a large flush. Whoever reads keys for a client must leave out the hidden ones. */
   get flushMarks(): FlushMarks | undefined {
     return this.#data.live.flushMarks;
+  }
+
+  /** Whether `flushMarks` may hide any of its keys. A mark can outlast them by days. */
+  get hasHiddenKeys(): boolean {
+    const { flushMarks } = this;
+    return flushMarks !== undefined && (flushMarks.hasParts || this.#data.flushedKeys > 0);
   }
 
   /** It is up to date until the next write. */
@@ -360,6 +369,7 @@ export class Replica {
   /** Moves the buffered entries into the store. This is invisible to readers. */
   flush(): void {
     this.#data.settle();
+    this.#data.followFlushes();
   }
 
   /** Stores an entry regardless of version, for when another leader's state replaces this one. */
@@ -372,6 +382,28 @@ export class Replica {
   forget(key: string): void {
     this.#data.remove(key);
     this.isDirty = true;
+  }
+
+  /** Whether a watcher, a save, a backup or a digest needs to see each key go. */
+  get isBeingRead(): boolean {
+    const isListenedTo = this.#buffer.isObserved || this.removals.listeners.size > 0;
+    return isListenedTo || this.#data.store.isIterated;
+  }
+
+  /** See `survivorsOf`. */
+  survivorsOfFlush(): Survivors | undefined {
+    return this.isLoading ? undefined : survivorsOf(this.#data);
+  }
+
+  /** Drops all other entries at once, without tombstones. Everything must be committed. */
+  keepOnly(survivors: readonly Entry[]): void {
+    invariant(!this.isBeingRead, "no reader misses the keys that a flush drops");
+    this.#buffer.keepOnly(survivors);
+    this.#replacements += 1;
+    this.usage = this.#data.usage;
+    this.isDirty = true;
+    this.removals.keys.raise(this.#newest);
+    this.raiseHorizon(this.#newest);
   }
 
   /** Yields every entry, including tombstones and internal keys, in no particular order. */
@@ -389,7 +421,12 @@ export class Replica {
 
   /** Yields live entries in key order (see key-order.ts). Concurrent writes may be included. */
   *walk(range: KeyRange): Generator<WalkedEntry> {
-    yield* walkRange(this.#data.store, range);
+    const replacements = this.#replacements;
+    for (const entry of walkRange(this.#data.store, range)) {
+      yield entry;
+      if (this.#replacements === replacements) continue;
+      return yield* this.walk({ ...range, after: entry.key });
+    }
   }
 
   /** The prefix is that of a whole database, or of a collection's members. */

@@ -15,7 +15,7 @@ const FULL_BYTES = 256 * 1024;
 const ENTRY_BYTES = 400;
 
 export class WriteBuffer {
-  readonly #data = new IndexedStore();
+  #data = new IndexedStore();
   #entries: Entry[] = [];
   #bytes = 0;
 
@@ -34,6 +34,11 @@ export class WriteBuffer {
     this.#entries.push(entry);
     this.#bytes += ENTRY_BYTES + entrySizeOf(entry);
     if (this.#bytes >= FULL_BYTES) this.flush();
+  }
+
+  /** See `IndexedStore.withOnly`. */
+  keepOnly(survivors: readonly Entry[]): void {
+    this.#data = this.flushed.withOnly(survivors);
   }
 
   prefetch(entries: readonly Entry[]): void {

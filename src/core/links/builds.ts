@@ -102,6 +102,12 @@ export class Builds {
     return this.#known.get(address)?.instance;
   }
 
+  /** The PROTOCOL_REVISION of that process, or 0 up to release 0.9. */
+  revisionAt(address: string): number | undefined {
+    const hello = this.#known.get(address);
+    return hello && (hello.revision ?? 0);
+  }
+
   /** The name of the node that another one has replaced at this address, if any. */
   formerNameAt(address: string): string | undefined {
     return this.#formerNames.get(address);

@@ -27,6 +27,14 @@ export class CheckpointBacklog {
     return this.rows.size === 0 && this.records.size === 0;
   }
 
+  /** A copy that shares the rows of all other sides. */
+  without(sides: readonly number[]): CheckpointBacklog {
+    const copy = new CheckpointBacklog();
+    for (const [side, rows] of this.rows) if (!sides.includes(side)) copy.rows.set(side, rows);
+    for (const [group, text] of this.records) copy.records.set(group, text);
+    return copy;
+  }
+
   /** Adds a change. Later changes replace earlier ones. */
   add({ group, side, forgotten, entries, record }: LoggedChange): void {
     if (forgotten.length + entries.length > 0) {

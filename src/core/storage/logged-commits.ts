@@ -236,12 +236,15 @@ export class LoggedCommits {
     return this.#backlog.empty && this.#checkpointing === undefined;
   }
 
-  /** Runs `work` in a synced table transaction that first checkpoints the whole log. */
-  transaction(work: () => void): void {
+  /**
+   * Runs `work` in a synced table transaction that first checkpoints the whole log, except for the
+   * rows of the sides that `work` drops.
+   */
+  transaction(work: () => void, droppedSides: readonly number[] = []): void {
     const log = this.#log;
     const all = () => {
       if (log !== undefined) {
-        this.#checkpointAll();
+        this.#checkpointAll(droppedSides);
         // This also ensures that whatever a failed append left in the log is never replayed.
         this.#tables.log = log.next;
       }
@@ -356,10 +359,10 @@ export class LoggedCommits {
     this.#failed = false;
   }
 
-  #checkpointAll(): void {
+  #checkpointAll(droppedSides: readonly number[] = []): void {
     if (this.#checkpointing !== undefined)
-      this.#checkpoint(this.#checkpointing.backlog, this.#backlog);
-    this.#checkpoint(this.#backlog);
+      this.#checkpoint(this.#checkpointing.backlog.without(droppedSides), this.#backlog);
+    this.#checkpoint(this.#backlog.without(droppedSides));
   }
 
   /** Writes a whole backlog to the tables, except for the rows that `later` also has. */

@@ -351,9 +351,11 @@ export class SqliteStorage implements DiskStorage {
 
   #commitToTables(connected: NodeTables, changes: readonly GroupChange[]): void {
     try {
+      const adopting = changes.filter(({ adopt }) => adopt);
+      const dropped = adopting.flatMap(({ group }) => connected.sides.knownCurrent(group) ?? []);
       this.#logged.transaction(() => {
         for (const change of changes) applyToTables(change, connected);
-      });
+      }, dropped);
     } catch (error) {
       connected.sides.forget();
       throw error;

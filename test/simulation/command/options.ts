@@ -19,6 +19,8 @@ export interface SimulateOptions {
   readonly listsBugs: boolean;
   /** Whether every tenth seed starts with a schedule. */
   readonly usesSchedules: boolean;
+  /** Skip the seeds whose runs have no flushes. */
+  readonly onlyFlushes: boolean;
   /** Search for these injected bugs, and print how many seeds each one needs. */
   readonly measuredBugs: readonly InjectedBug[] | undefined;
   readonly bug: InjectedBug | undefined;
@@ -40,6 +42,7 @@ interface Flags {
   bug?: InjectedBug;
   table?: true | InjectedBug[];
   schedules: boolean;
+  flushes?: boolean;
 }
 
 /** Exits with code 2 if an option is invalid. */
@@ -60,7 +63,8 @@ export function readOptions(args: readonly string[]): SimulateOptions {
     detail: flags.detail === true,
     partitioned,
     listsBugs: flags.bugs === true,
-    usesSchedules: flags.schedules,
+    usesSchedules: flags.schedules && !flags.flushes,
+    onlyFlushes: flags.flushes === true,
     measuredBugs: flags.table === true ? bugsOf(partitioned) : flags.table,
     bug: flags.bug,
   };
@@ -99,6 +103,7 @@ function createCommand(): Command {
       toBug,
     )
     .option("--no-schedules", "start no run with a scripted schedule")
+    .option("--flushes", "run only the seeds that have flushes; implies --no-schedules")
     .option(
       "--table [names...]",
       "search for these bugs or all, without schedules, and print the design document's table",

@@ -15,6 +15,8 @@ export interface PoolOptions {
   readonly workers: number;
   /** If given, a failure counts only if its seed passes without this bug. */
   readonly bug: InjectedBug | undefined;
+  /** The seeds that it rejects are skipped, and do not count toward `runs`. */
+  readonly includes?: ((seed: number) => boolean) | undefined;
   readonly run: (seed: number, bug: InjectedBug | undefined) => Promise<JobResult>;
   /** Called after each seed. */
   readonly progress?: (done: PoolResult) => void;
@@ -34,10 +36,11 @@ export interface PoolResult {
 export async function runPool(options: PoolOptions): Promise<PoolResult> {
   const result: PoolResult = { runs: 0, sums: undefined, failure: undefined, failingAnyway: [] };
   const endMs = performance.now() + options.minutes * 60_000;
-  const end = options.seed + options.runs;
+  let left = options.runs;
   let next = options.seed;
   const nextSeed = () => {
-    const isOver = next >= end || result.failure !== undefined || performance.now() > endMs;
+    while (options.includes?.(next) === false) next += 1;
+    const isOver = left-- <= 0 || result.failure !== undefined || performance.now() > endMs;
     return isOver ? undefined : next++;
   };
   const take = async (done: JobResult) => {

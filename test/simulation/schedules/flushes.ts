@@ -55,3 +55,17 @@ export function sweepLost(stage: Stage): void {
   failOver(stage, 1, 2);
   run(1, "read");
 }
+
+/** Writes are reordered, so that a mark's deletion could overtake its sweep at one follower. */
+export function sweepOvertaken(stage: Stage): void {
+  const { clients, run } = filled(stage);
+  using _ = clients.checkReplicas();
+  const replicas = () => stage.world.processes.map(({ node }) => node.group.replica);
+  for (let round = 0; round < 12; round++) {
+    stage.delayWrites(0, 0);
+    run(0, "write");
+    run(0, "mark");
+    stage.delayWrites(0, 0, 400);
+    stage.until("the mark is gone", () => replicas().every((it) => !it.flushMarks && !it.keys));
+  }
+}

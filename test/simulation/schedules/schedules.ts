@@ -263,6 +263,11 @@ export const SCHEDULES = {
   "written-in-sweep": { finds: "flush-unhidden", needs: THREE, play: flushes.writtenInSweep },
   "mark-lost": { finds: "flush-uncommitted", needs: THREE, play: flushes.markLost },
   "sweep-lost": { finds: "flush-ended-early", needs: THREE, play: flushes.sweepLost },
+  "sweep-overtaken": {
+    finds: "flush-ended-at-quorum",
+    needs: THREE,
+    play: flushes.sweepOvertaken,
+  },
   "cleanup-overtakes": {
     finds: "read-with-gaps",
     needs: THREE,

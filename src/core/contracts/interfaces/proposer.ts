@@ -23,7 +23,8 @@ export interface Waiter {
 
 /** Learns at a leader what outdates the caches of clients (redis/tracking). */
 export interface ChangeObserver {
-  wrote(writes: readonly Write[], client: number | undefined): void;
+  /** Called before the leader's replica has the writes. */
+  wrote(writes: readonly Write[], client: number | undefined, leader: Proposer): void;
   /** A script of this client has read the key. */
   read(key: string, client: number): void;
   /** All keys with this stored prefix are about to be deleted. */
@@ -75,6 +76,18 @@ export interface Proposer {
   readCommitted(key: string): Promise<Entry | undefined>;
   /** How many followers have every write up to this sequence number. */
   holdersOf(sequence: number, onDisk?: boolean): number;
+  /** Whether every other member and learner has everything up to this sequence number. */
+  isHeldByAll(sequence: number): boolean;
+  /**
+   * Whether all of them run release 1.0 or later, or one runs an earlier release. It is unknown if
+   * this process has never met one. A partition does not know all workers, so it says `earlier`.
+   */
+  readonly releases: "current" | "earlier" | "unknown";
+  /**
+   * Lets a single node drop the keys of the flushed databases without tombstones, and returns
+   * whether it has. Everything must be committed, and `Replica.isBeingRead` must be false.
+   */
+  dropFlushed(): boolean;
   /** Replaces `upgrade_first` while the group has only just started. */
   readonly levelPending?: KvError | undefined;
   /** The disk commit that will store what is proposed now. */

@@ -2,11 +2,11 @@
  * Encodes `hello`. Releases up to 0.8 accept exactly four texts in it, so most of its facts travel
  * as marks around the instance:
  *
- *   [checking~][calls~ or topics~]INSTANCE[~B<build>][~C<cluster ID>][~D]~L<level>~4~2
+ *   [checking~][calls~ or topics~]INSTANCE[~B<build>][~C<cluster ID>][~D][~R<revision>]~L<level>~4~2
  *
- * A new fact needs no mark. Append it as a field, and read it only if bytes are left, because a
- * node ignores whatever follows the fields that it knows. Release 0.8 refuses such a `hello`, so
- * no release that runs beside 0.8 may send one.
+ * A new fact can also be appended as a field, and read only if bytes are left, because a node
+ * ignores whatever follows the fields that it knows. Release 0.8 refuses such a `hello`, so no
+ * release that runs beside 0.8 may send one.
  */
 
 import type { Codec } from "#base/codec.ts";
@@ -17,6 +17,7 @@ type MarkedFacts = Omit<HelloMessage, "type" | "cluster" | "node" | "address">;
 const START = /^(checking~)?(?:(calls|topics)~)?([^~]*)/;
 const BUILD_MARK = /~B(\d+)~/;
 const CLUSTER_MARK = /~C([^~]+)~/;
+const REVISION_MARK = /~R(\d+)~/;
 /** Every release from 0.4 on ends the text like this. They all require the `~4~2`. */
 const LEVEL_MARK = /~L(\d+)~4~2$/;
 
@@ -29,6 +30,7 @@ export function toMarkedInstance(facts: MarkedFacts): string {
     facts.build === undefined ? "" : `~B${facts.build}`,
     facts.clusterId === undefined ? "" : `~C${facts.clusterId}`,
     facts.hasDisk ? "~D" : "",
+    facts.revision === undefined ? "" : `~R${facts.revision}`,
     `~L${facts.featureLevelMax}~4~2`,
   ].join("");
 }
@@ -36,6 +38,7 @@ export function toMarkedInstance(facts: MarkedFacts): string {
 /** Accepts any text, so that a node of any release can be told why it is refused. */
 export function fromMarkedInstance(text: string): MarkedFacts {
   const [, checking, purpose = "replication", instance = ""] = START.exec(text) ?? [];
+  const revision = REVISION_MARK.exec(text)?.[1];
   return {
     instance,
     purpose: purpose as LinkPurpose,
@@ -44,6 +47,7 @@ export function fromMarkedInstance(text: string): MarkedFacts {
     clusterId: CLUSTER_MARK.exec(text)?.[1],
     hasDisk: text.includes("~D~"),
     featureLevelMax: Number(LEVEL_MARK.exec(text)?.[1] ?? 0),
+    revision: revision === undefined ? undefined : Number(revision),
   };
 }
 

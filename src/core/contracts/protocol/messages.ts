@@ -56,6 +56,8 @@ export interface HelloMessage {
   readonly hasDisk: boolean;
   /** The highest feature level that the sender supports, or 0 before release 0.4. */
   readonly featureLevelMax: number;
+  /** The sender's PROTOCOL_REVISION. Releases up to 0.9 have none. */
+  readonly revision?: number | undefined;
 }
 
 /** Rejects the connection with a reason. The link closes after this message. */

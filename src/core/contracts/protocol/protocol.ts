@@ -11,6 +11,14 @@ import { KvError, refusal } from "#base/errors.ts";
 export const FEATURE_LEVEL_MIN = 6;
 export const FEATURE_LEVEL_MAX = 7;
 
+/**
+ * Counts the changes that other nodes rely on, but that need no new format. Unlike a feature level,
+ * it is not stored and locks no node out.
+ *
+ *   1  release 1.0: a flush mark stays until every member has its sweep
+ */
+export const PROTOCOL_REVISION = 1;
+
 /** Whether this is a level of the releases before 0.8, at which this build cannot run. */
 export function isOldLevel(level: number): boolean {
   return level < FEATURE_LEVEL_MIN;

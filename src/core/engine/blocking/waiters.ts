@@ -35,6 +35,10 @@ export class Waiters implements WaitLists {
     this.submit = submit;
   }
 
+  get awaitedKeys(): string[] {
+    return [...this.#lists.keys()];
+  }
+
   start(wait: Wait): Waiting {
     const request = new WaitRequest(wait, this.#leader, this);
     const { attempt } = wait;

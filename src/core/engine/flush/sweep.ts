@@ -20,6 +20,10 @@ export class FlushSweep {
   #ranges: KeyRange[] = [];
   /** The leader's sequence number after the latest portion. */
   #sweptAt = 0;
+  /** Set once the sweep is committed, and the mark stays only for the members that lack it. */
+  #awaitsMembers = false;
+  /** Whether a single node has yet to try dropping this mark's keys at once. */
+  #mayDrop = false;
 
   constructor(leader: Proposer, waiters: Waiters) {
     this.#leader = leader;
@@ -39,21 +43,36 @@ export class FlushSweep {
     return this.#mark !== undefined && this.#ranges.length > 0;
   }
 
-  /** Called right after a mark for these prefixes was proposed. */
-  marked(prefixes: readonly string[]): void {
-    const { replica, sequence } = this.#leader;
-    for (const prefix of prefixes) replica.countsSinceFlush.begin(prefix, sequence);
+  /** Whether a flush that does not reply early must still wait. */
+  get isRunning(): boolean {
+    return this.#mark !== undefined && !this.#awaitsMembers;
+  }
+
+  /** Whether a flush of whole databases may reply once its mark is committed. */
+  get allowsEarlyReply(): boolean {
+    return this.#leader.releases === "current";
+  }
+
+  /** Called right after a mark was proposed. */
+  marked(): void {
     this.#begin();
   }
 
-  /** Called after each commit, and periodically. */
+  /** Called after each commit. No batch may be open, because this may replace the store. */
+  committed(): void {
+    if (!this.isRunning) return;
+    if (this.#mayDrop) this.#dropIfAlone();
+    this.wake();
+  }
+
+  /** Called periodically. */
   wake(): void {
     if (this.#mark !== undefined) this.#writes.wake();
   }
 
   stop(): void {
     this.#writes.hasEnded = true;
-    this.#end();
+    this.#mark = undefined;
   }
 
   /** Starts over with the replica's mark, which this leader has proposed or inherited. */
@@ -62,11 +81,20 @@ export class FlushSweep {
     if (replica.flushMarks === undefined) return;
     this.#mark = replica.sequenceOf(FLUSH_KEY);
     this.#ranges = replica.flushMarks.prefixes.map((prefix) => ({ prefix, after: null }));
+    this.#awaitsMembers = false;
+    this.#mayDrop = true;
   }
 
-  #end(): void {
-    this.#mark = undefined;
-    this.#leader.replica.countsSinceFlush.end();
+  /** The sweep goes on afterward, and deletes the mark as usual. */
+  #dropIfAlone(): void {
+    const leader = this.#leader;
+    const { replica } = leader;
+    if (!leader.isSingle || leader.commitWatermark < leader.sequence || replica.isBeingRead) return;
+    this.#mayDrop = false;
+    const awaited = this.#waiters.awaitedKeys.filter((key) => replica.sequenceOf(key) > 0);
+    if (!leader.dropFlushed()) return;
+    const gone = awaited.filter((key) => replica.sequenceOf(key) === 0);
+    this.#waiters.written(gone.map((key) => ({ key, value: undefined })));
   }
 
   #portion(limit: number): number {
@@ -80,10 +108,29 @@ export class FlushSweep {
       return limit;
     }
     if (leader.commitWatermark >= this.#sweptAt || INJECTED_BUG === "flush-ended-early") {
-      leader.propose([{ key: FLUSH_KEY, value: undefined }], undefined);
-      this.#end();
+      this.#reduceMark();
     }
     return 0;
+  }
+
+  /** Deletes the mark, or all of it that no member needs. */
+  #reduceMark(): void {
+    const leader = this.#leader;
+    const marks = leader.replica.flushMarks;
+    const value = this.#mayMemberNeedMark() ? marks?.withoutParts() : undefined;
+    this.#awaitsMembers = value !== undefined;
+    if (this.#awaitsMembers && !marks?.hasParts) return;
+    leader.propose([{ key: FLUSH_KEY, value }], undefined);
+    if (!this.#awaitsMembers) this.#mark = undefined;
+  }
+
+  /** A member that lacks a part of the sweep could get the mark's deletion first. */
+  #mayMemberNeedMark(): boolean {
+    const leader = this.#leader;
+    if (INJECTED_BUG === "flush-ended-early") return false;
+    if (INJECTED_BUG === "flush-ended-at-quorum") return false;
+    // The backups of release 0.9 wait for the end of the mark.
+    return !leader.isHeldByAll(this.#sweptAt) && leader.releases !== "earlier";
   }
 
   /** Passes the next `limit` keys. */

@@ -1,6 +1,5 @@
 /** How many keys a database has, and how many of them expire, in constant time. */
 import type { ImageReader, ImageWriter } from "../formats/image.ts";
-import { clientKey, databaseOf } from "../keys/databases.ts";
 
 export interface DatabaseStats {
   readonly keys: number;
@@ -49,34 +48,5 @@ export class DatabaseCounts {
     const expiring = this.#expiring;
     const totalMs = expiring === 0 ? 0 : this.#high * SPLIT_MS + this.#low - expiring * nowMs();
     return { keys: this.#keys, expiring, totalTtlMs: Math.max(0, totalMs) };
-  }
-}
-
-/**
- * Counts the keys that a flush mark does not hide. Only the leader that has proposed the mark can,
- * and only if the mark covers a whole database, because the count must start at 0.
- */
-export class CountsSinceFlush {
-  readonly #databases = new Map<number, { sequence: number; counts: DatabaseCounts }>();
-
-  /** Call this before any entry after the mark is stored. */
-  begin(prefix: string, sequence: number): void {
-    const database = databaseOf(prefix);
-    if (clientKey(prefix) !== "") this.#databases.delete(database);
-    else this.#databases.set(database, { sequence, counts: new DatabaseCounts() });
-  }
-
-  end(): void {
-    this.#databases.clear();
-  }
-
-  get isEmpty(): boolean {
-    return this.#databases.size === 0;
-  }
-
-  /** With a sequence number, it is also undefined if such an entry is hidden. */
-  of(database: number, sequence = Number.POSITIVE_INFINITY): DatabaseCounts | undefined {
-    const since = this.#databases.get(database);
-    return since !== undefined && sequence > since.sequence ? since.counts : undefined;
   }
 }

@@ -7,14 +7,16 @@ import { ChunkedArray } from "../store/chunked-array.ts";
 import type { EntryStore } from "../store/entry-store.ts";
 import { ExpiryIndex } from "../store/expiry-index.ts";
 import { NO_RECORD } from "../store/places.ts";
-import { CountsSinceFlush, DatabaseCounts } from "./database-counts.ts";
+import { CountsSinceFlush } from "./counts-since-flush.ts";
+import { DatabaseCounts } from "./database-counts.ts";
 
 export class LiveKeys {
   /** Internal keys are indexed apart, because eviction must not find them. */
   readonly internalExpiries = new ExpiryIndex();
   /** Each field of a large hash that has a TTL, and each packed hash by its earliest field. */
   readonly fieldExpiries = new ExpiryIndex();
-  readonly sinceFlush = new CountsSinceFlush();
+  /** Read it through `IndexedStore.sinceFlush`, which makes it follow the marks. */
+  readonly sinceFlush: CountsSinceFlush;
   readonly #store: EntryStore;
   readonly #databases = ALL_DATABASES.map(() => new DatabaseCounts());
   /** By database, so that eviction in one never has to pass the keys of another. */
@@ -27,6 +29,7 @@ export class LiveKeys {
 
   constructor(store: EntryStore) {
     this.#store = store;
+    this.sinceFlush = new CountsSinceFlush(store);
   }
 
   /** How many are internal, including the members of collections. */
@@ -124,8 +127,7 @@ export class LiveKeys {
 
   #countKey(database: number, number: number, expiresAtMs: number | undefined, sign: 1 | -1): void {
     this.countsOf(database).count(expiresAtMs, sign);
-    if (this.sinceFlush.isEmpty) return;
-    this.sinceFlush.of(database, this.#store.records.sequence(number))?.count(expiresAtMs, sign);
+    if (!this.sinceFlush.isEmpty) this.sinceFlush.count(database, number, sign);
   }
 
   #countInternal(number: number, sign: 1 | -1): void {

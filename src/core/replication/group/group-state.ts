@@ -331,6 +331,18 @@ export class GroupState {
     this.#keeper.stage(change);
   }
 
+  /** Replaces a single node's state with what a flush has left of it; see Proposer. */
+  dropFlushed(): boolean {
+    const survivors = this.replica.survivorsOfFlush();
+    if (survivors === undefined || !this.#room.holdsRows(survivors.bytes)) return false;
+    const incoming = survivors.entries;
+    this.replica.keepOnly(incoming);
+    if (this.options.durable) this.stage({ clearIncoming: true, incoming, adopt: true });
+    this.countMemory();
+    this.schedule();
+    return true;
+  }
+
   /** Calls back once everything updated and staged so far is stored. */
   afterwards(call: () => void): void {
     this.#afterwards.push(call);

@@ -51,6 +51,8 @@ export interface LeaderHost {
   readonly losses: Pick<PossibleLosses, "onForeignData" | "dismiss">;
   /** Brings the process's `Memory` up to date with this group's replica. */
   countMemory(): void;
+  /** See Proposer. */
+  dropFlushed(): boolean;
   usageReported(address: string, message: ReportUsageMessage): void;
   /** Reports that more writes are committed. */
   committed(): void;

@@ -92,6 +92,7 @@ export class LeaderProposer implements Proposer {
   propose(writes: readonly Write[], waiter: Waiter | undefined): number {
     const { leader, clock, sender } = this.#parts;
     const nowMs = clock.nowMs();
+    this.observer?.wrote(writes, waiter?.client, this);
     const entries = leader.accept(writes, this.#timeouts.at(nowMs), waiter);
     if (waiter !== undefined) {
       this.#writes += 1;
@@ -99,7 +100,6 @@ export class LeaderProposer implements Proposer {
       this.#scheduleSweep();
     }
     sender.send(entries, nowMs);
-    this.observer?.wrote(writes, waiter?.client);
     return leader.sequence;
   }
 
@@ -119,6 +119,25 @@ export class LeaderProposer implements Proposer {
     const { leader, links } = this.#parts;
     if (!onDisk) return leader.holdersOf(sequence);
     return leader.holdersOf(sequence, (index) => links.peers[index]?.peer?.hasDisk === true);
+  }
+
+  isHeldByAll(sequence: number): boolean {
+    return this.#parts.leader.followers.every(
+      ({ removed, synced, watermark }) => removed || (synced && watermark >= sequence),
+    );
+  }
+
+  get releases(): Proposer["releases"] {
+    const { leader, links } = this.#parts;
+    const revisions = links.peers
+      .filter((_, index) => !leader.followers[index]?.removed)
+      .map(({ address }) => links.builds.revisionAt(address));
+    if (leader.assigned || revisions.includes(0)) return "earlier";
+    return revisions.includes(undefined) ? "unknown" : "current";
+  }
+
+  dropFlushed(): boolean {
+    return this.#parts.host.dropFlushed();
   }
 
   get levelPending(): KvError | undefined {

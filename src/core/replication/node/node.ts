@@ -21,7 +21,11 @@ import {
 import { isMuchFaster } from "../../contracts/protocol/disk.ts";
 import { emptyRecord } from "../../contracts/protocol/group-record.ts";
 import type { HelloMessage } from "../../contracts/protocol/messages.ts";
-import { FEATURE_LEVEL_MAX, isOldLevel } from "../../contracts/protocol/protocol.ts";
+import {
+  FEATURE_LEVEL_MAX,
+  isOldLevel,
+  PROTOCOL_REVISION,
+} from "../../contracts/protocol/protocol.ts";
 import type { Replica } from "../../entries/replica.ts";
 import { Builds } from "../../links/builds.ts";
 import { CrashProber } from "../../links/crash-prober.ts";
@@ -527,6 +531,7 @@ function partitionLogger(logger: Logger, partition: number): Logger {
 }
 
 function createHello({ settings, storage, random, build }: NodeParts, node: Node): HelloMessage {
+  const { featureLevelMax = FEATURE_LEVEL_MAX } = settings;
   return {
     type: "hello",
     cluster: settings.cluster,
@@ -541,6 +546,8 @@ function createHello({ settings, storage, random, build }: NodeParts, node: Node
       return node.featureLevel >= 7 ? node.clusterId : undefined;
     },
     hasDisk: storage.durable,
-    featureLevelMax: settings.featureLevelMax ?? FEATURE_LEVEL_MAX,
+    featureLevelMax,
+    // With a lower level, the node stands in for an earlier release.
+    revision: featureLevelMax < FEATURE_LEVEL_MAX ? undefined : PROTOCOL_REVISION,
   };
 }

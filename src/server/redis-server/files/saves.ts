@@ -113,10 +113,10 @@ export class Saves {
   }
 
   /** Members need no count, because every change of one also writes its key. */
-  wrote(writes: readonly Write[]): void {
+  wrote(writes: readonly Write[], markedKeys: number): void {
     for (const { key } of writes) {
       if (isInternal(key) && !isLibraryKey(key) && key !== FLUSH_KEY) continue;
-      this.#changes += 1;
+      this.#changes += key === FLUSH_KEY ? Math.max(1, markedKeys) : 1;
       this.#parts.ledger.uncover();
     }
   }

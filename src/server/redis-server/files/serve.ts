@@ -147,7 +147,7 @@ class NodeWithFiles implements Extension {
   }
 
   readonly origin = () => this.#parts.start.ledger.contents;
-  readonly wrote: Extension["wrote"] = (writes) => this.#saves?.wrote(writes);
+  readonly wrote: Extension["wrote"] = (...request) => this.#saves?.wrote(...request);
   readonly redis = {
     persistence: () => ({ ...this.#saves?.info, ...this.#syncs.info }),
     syncs: this.#syncs,

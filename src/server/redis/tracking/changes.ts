@@ -6,7 +6,7 @@ import type { Peers } from "#core/contracts/interfaces/peers.ts";
 import type { ChangeObserver, Proposer } from "#core/contracts/interfaces/proposer.ts";
 import type { Write } from "#core/entries/formats/entry.ts";
 import { clientKey } from "#core/entries/keys/databases.ts";
-import { isInternal } from "#core/entries/keys/internal-keys.ts";
+import { covers, isInternal } from "#core/entries/keys/internal-keys.ts";
 
 export const REPORT_EVERY_MS = 500;
 /** It stops this long after a node last asked for changes. */
@@ -33,6 +33,8 @@ export class Changes implements ChangeObserver {
   readonly #deliver: (message: readonly string[]) => void;
   #items: string[] = [];
   #bytes = 0;
+  /** The stored prefixes that `#items` announces as flushed. */
+  #flushed: string[] = [];
   /** The number of the last message. One is skipped wherever changes were left out. */
   #serial = 0;
   #leasedAtMs = 0;
@@ -64,8 +66,18 @@ export class Changes implements ChangeObserver {
     );
   }
 
-  wrote(writes: readonly Write[], client = 0): void {
-    for (const { key } of writes) if (!isInternal(key)) this.#add(ITEM.changed, client, key);
+  wrote(writes: readonly Write[], client: number | undefined, leader: Proposer): void {
+    const { replica } = leader;
+    const { flushMarks } = replica;
+    // Release 0.9 may skip a flush, and then needs its keys.
+    const omitsFlushed = (flushMarks || this.#flushed.length > 0) && leader.releases === "current";
+    const isFlushed = (key: string) =>
+      this.#flushed.some((prefix) => covers(prefix, key)) ||
+      flushMarks?.hides(replica.outline(key));
+    for (const { key, value } of writes) {
+      if (isInternal(key) || (omitsFlushed && value === undefined && isFlushed(key))) continue;
+      this.#add(ITEM.changed, client ?? 0, key);
+    }
   }
 
   read(key: string, client: number): void {
@@ -73,6 +85,7 @@ export class Changes implements ChangeObserver {
   }
 
   flushes(prefix: string): void {
+    if (!this.#flushed.includes(prefix)) this.#flushed.push(prefix);
     this.#add(ITEM.flushed, 0, prefix);
   }
 
@@ -100,6 +113,7 @@ export class Changes implements ChangeObserver {
     const items = this.#items;
     if (this.#bytes > TURN_BYTES_MAX) this.#serial += 1;
     this.#items = [];
+    this.#flushed = [];
     this.#bytes = 0;
     for (let at = 0; at < items.length; at += MESSAGE_ITEMS_MAX) {
       const message = [`${++this.#serial}`, ...items.slice(at, at + MESSAGE_ITEMS_MAX)];

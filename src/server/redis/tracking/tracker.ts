@@ -126,10 +126,14 @@ export class Tracker {
     if (this.mode.bcast || read.has(partition) || read.has(ANY_PARTITION)) this.flush();
   }
 
-  /** Called before a prefix delete. Its keys follow, so one flush serves all its partitions. */
-  deletes(prefix: string): void {
+  /**
+   * Called before a flush or a prefix delete. One flush serves all its partitions, whose keys
+   * follow. Those of a group may not, and with BCAST, other connections may have read them.
+   */
+  deletes(prefix: string, isPartitioned: boolean): void {
+    const isServed = this.#isFlushed && (isPartitioned || !this.mode.bcast);
     const overlaps = prefix.startsWith(this.#scope) || this.#scope.startsWith(prefix);
-    if (overlaps && !this.#isFlushed) this.flush();
+    if (overlaps && !isServed) this.flush();
   }
 
   tokenChanged(): void {

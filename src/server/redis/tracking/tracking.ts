@@ -104,13 +104,16 @@ export class Tracking {
     }
     // For each prefix, its changed keys with the connection that alone has changed them, or 0.
     const changed = new Map<string, Map<string, number>>();
-    for (const item of items) {
+    for (const [at, item] of items.entries()) {
+      // FLUSHALL has the same item for each database.
+      if (item[0] === ITEM.flushed && item === items[at - 1]) continue;
       const space = item.indexOf(" ");
       const [number, text] = [Number(item.slice(1, space)), item.slice(space + 1)];
       if (item[0] === ITEM.leads) this.#reported(number, stream, text);
       else if (item[0] === ITEM.read) trackers.get(number)?.reads(text);
-      else if (item[0] === ITEM.flushed) for (const one of trackers.values()) one.deletes(text);
-      else {
+      else if (item[0] === ITEM.flushed) {
+        for (const one of trackers.values()) one.deletes(text, this.#parts.countPartitions() > 1);
+      } else {
         const writer = trackers.get(number);
         table.invalidate(text, writer?.mode.noloop ? (it) => it.tracker === writer : undefined);
         for (const prefix of table.prefixesOf(text)) {

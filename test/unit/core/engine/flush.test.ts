@@ -188,7 +188,7 @@ test("the next leader hides the same keys, and completes the sweep", async () =>
   group.leader.stop();
   const next = group.follower(0);
   await group.outcome(next.service.promote({ force: false }));
-  expect(next.service.countsHiddenKeys(0)).toBeTrue();
+  expect(next.service.databaseStats(0).keys).toBe(1);
   expect(keysAt(next)).toEqual(["late"]);
   await sweep();
   expect(keysAt(group.follower(1))).toEqual(["late"]);

@@ -131,6 +131,16 @@ export class ManualLeader implements Proposer {
     return this.#leader.holdersOf(sequence);
   }
 
+  isHeldByAll(sequence: number): boolean {
+    return this.holdersOf(sequence) === 1;
+  }
+
+  readonly releases = "current";
+
+  dropFlushed(): boolean {
+    return false;
+  }
+
   readonly nextCommit = { startedMs: Number.NaN, endedMs: Number.NaN };
 
   monotonicMs(): number {

@@ -3,6 +3,7 @@ import { expect, test } from "bun:test";
 import { Budget } from "#base/memory/budget.ts";
 import type { TopicHandler } from "#core/contracts/interfaces/peers.ts";
 import type { Proposer } from "#core/contracts/interfaces/proposer.ts";
+import { Replica } from "#core/entries/replica.ts";
 import { VirtualClock } from "#playground/simulation/virtual-clock.ts";
 import type { Tracker } from "#server/redis/tracking/tracker.ts";
 import { Tracking } from "#server/redis/tracking/tracking.ts";
@@ -11,7 +12,7 @@ function setUp() {
   const clock = new VirtualClock();
   const state = { isCut: false, isConfirmed: true, messages: 0, flushes: 0 };
   const confirmLeadership = () => (state.isConfirmed ? Promise.resolve() : Promise.reject());
-  const leader = { epoch: 1, confirmLeadership } as Proposer;
+  const leader = { epoch: 1, replica: new Replica(), confirmLeadership } as Proposer;
   const handlers: TopicHandler[] = [];
   const [, tracking] = [[leader], []].map((leaders, index) => {
     const peers = {
@@ -32,7 +33,7 @@ function setUp() {
     clock.advanceNow(ms);
     return state.flushes;
   }
-  const write = (key: string) => leader.observer?.wrote([{ key, value: "1" }], undefined);
+  const write = (key: string) => leader.observer?.wrote([{ key, value: "1" }], undefined, leader);
   expect([flushesIn(10), flushesIn(10_000)]).toEqual([1, 0]);
   return { state, leader, tracking, flushesIn, write };
 }

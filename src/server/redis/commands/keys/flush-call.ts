@@ -15,23 +15,34 @@ import type { Found } from "../../session/keyspace.ts";
 export const FLUSH_OPTIONS = {
   /** Asks for the deleted keys, which an earlier listing in the MULTI must still show. */
   withKeys: "WITHKEYS",
-  /** Allows a mark. The next argument limits the keys that are deleted in one batch instead. */
+  /**
+   * Allows a mark. The next argument limits the keys that are deleted in one batch instead. A
+   * second one allows an early reply, and is the limit in that case. Release 0.9 ignores it.
+   */
   mayMark: "MAYMARK",
   /** Flushes nothing, and only asks whether a sweep is in progress. */
   poll: "POLL",
 } as const;
 
+/** The results of a flush with a mark: its caller must wait for the sweep, or need not. */
 const SWEEPING = "sweeping";
+const HIDDEN = "hidden";
 
-/** Its reply is not for the client; see `isSweeping` and `deletedKeysIn`. */
+/** Its reply is not for the client; see `isSweeping`, `isHidden` and `deletedKeysIn`. */
 export function evaluateFlush(args: Args, session: Session, view: View): Reply {
-  const [name = "", option, keysMax] = args;
-  if (option === FLUSH_OPTIONS.poll) return view.getInternal(FLUSH_KEY) ? SWEEPING : "";
+  const [name = "", option, keysMax, earlyKeysMax] = args;
+  if (option === FLUSH_OPTIONS.poll) {
+    return view.getInternal(FLUSH_KEY) && view.sweep?.isRunning ? SWEEPING : "";
+  }
   // A token with a prefix removes only its own keys.
   const own = session.token?.prefix ?? "";
   const prefixes = databasesOf(name, session).map((database) => storedPrefix(database, own));
-  if (option === FLUSH_OPTIONS.mayMark)
-    return flush(view, prefixes, Number(keysMax)) ? SWEEPING : "";
+  if (option === FLUSH_OPTIONS.mayMark) {
+    // No replica counts the keys that a flush of a prefix leaves.
+    const isEarly = earlyKeysMax !== undefined && own === "" && view.sweep?.allowsEarlyReply;
+    if (!flush(view, prefixes, Number(isEarly ? earlyKeysMax : keysMax))) return "";
+    return isEarly ? HIDDEN : SWEEPING;
+  }
   const deleted: string[] = [];
   const found = option === FLUSH_OPTIONS.withKeys ? (key: string) => deleted.push(key) : undefined;
   try {
@@ -53,6 +64,10 @@ function tooLarge(): KvError {
 
 export function isSweeping([found]: readonly Found[]): boolean {
   return found?.value === SWEEPING;
+}
+
+export function isHidden([found]: readonly Found[]): boolean {
+  return found?.value === HIDDEN;
 }
 
 export function deletedKeysIn([found]: readonly Found[]): string[] {

@@ -1,21 +1,20 @@
-/** Takes a flush from the client's node to every partition, and waits for their sweeps. */
+/** Takes a flush from the client's node to every partition, and waits for a sweep if it must. */
 import { delay } from "#base/clock.ts";
 import { KvError } from "#base/errors.ts";
 import type { Args } from "../../resp/parser.ts";
 import type { Client } from "../../session/client.ts";
+import type { Found } from "../../session/keyspace.ts";
 import { callBy } from "../toolkit/plans.ts";
-import { databasesOf, FLUSH_OPTIONS, isSweeping } from "./flush-call.ts";
+import { databasesOf, FLUSH_OPTIONS, isHidden, isSweeping } from "./flush-call.ts";
 
 /** The feature level from which all nodes respect a flush mark. */
 const MARKS_LEVEL = 7;
 /** A worker holds each of these batches in memory until it is committed. */
 const PARTITIONS_AT_ONCE = 4;
 /** The most keys in one batch, which blocks a slow node for about 10 µs per key. */
-const BATCH_KEYS_MAX = { withFollowers: 200_000, alone: 20_000 };
+const BATCH_KEYS_MAX = { lateReply: 200_000, earlyReply: 20_000 };
 /** A sweep rests for a moment after each request, so frequent polls would slow it down. */
 const POLL_EVERY_MS = 200;
-/** Below this share of the memory limit, the sweep stays ahead of the client's next writes. */
-const ROOMY_SHARE = 15 / 16;
 
 export class PartitionFlush {
   readonly #name: string;
@@ -36,7 +35,6 @@ export class PartitionFlush {
     try {
       if (server.peers.featureLevel >= MARKS_LEVEL) await this.#withMarks(partitions);
       else await this.#withoutMarks(partitions);
-      await keyspace.deletedAll();
     } catch (error) {
       if (!(error instanceof KvError)) throw error;
       if (!this.#mayBeApplied && error.code !== "interrupted") throw error;
@@ -47,26 +45,18 @@ export class PartitionFlush {
   }
 
   async #withMarks(partitions: readonly number[]): Promise<void> {
-    const { server, token } = this.#client;
-    const isAlone = server.service.partitioned === undefined && server.peers.count === 0;
-    // Otherwise followers or counts could show the client its old keys.
-    const mayReplyEarly = isAlone && !token?.prefix;
-    const keysMax = mayReplyEarly ? BATCH_KEYS_MAX.alone : BATCH_KEYS_MAX.withFollowers;
-    const sweeping = await this.#flushEach(partitions, [FLUSH_OPTIONS.mayMark, `${keysMax}`]);
-    for (const partition of sweeping) {
-      while (!(mayReplyEarly && this.#hasRoom()) && (await this.#isSweeping(partition))) {
+    const { server, keyspace } = this.#client;
+    const { lateReply, earlyReply } = BATCH_KEYS_MAX;
+    const options = [FLUSH_OPTIONS.mayMark, `${lateReply}`, `${earlyReply}`];
+    const results = await this.#flushEach(partitions, options);
+    // INFO passes no barrier itself, and the quorum need not include this node.
+    if (results.values().some(isHidden)) return await keyspace.passBarrier();
+    for (const [partition, found] of results) {
+      while (isSweeping(found) && (await this.#isSweeping(partition))) {
         await delay(server.clock, POLL_EVERY_MS);
       }
     }
-  }
-
-  /** Whether the node accepts writes although the hidden keys still take memory. */
-  #hasRoom(): boolean {
-    const { service, reportedBytes } = this.#client.server;
-    const { memory } = service.status();
-    const evictsAnyKey = memory?.eviction === "lru" && memory.evictionDatabases === undefined;
-    if (memory === undefined || evictsAnyKey) return true;
-    return reportedBytes(memory.usedBytes) < ROOMY_SHARE * reportedBytes(memory.limitBytes);
+    await keyspace.deletedAll();
   }
 
   async #isSweeping(partition: number): Promise<boolean> {
@@ -82,19 +72,20 @@ export class PartitionFlush {
         if ((await this.#client.keyspace.deleteAll(database)) > 0) this.#mayBeApplied = true;
       }
     }
+    await this.#client.keyspace.deletedAll();
   }
 
-  /** Resolves to the partitions that have begun a sweep. */
-  async #flushEach(partitions: readonly number[], options: Args): Promise<number[]> {
+  /** Resolves to the results by partition. */
+  async #flushEach(partitions: readonly number[], options: Args) {
     const due = [...partitions];
-    const sweeping: number[] = [];
+    const found = new Map<number, readonly Found[]>();
     const errors: unknown[] = [];
     const flushDue = async () => {
       while (due.length > 0 && errors.length === 0) {
         const partition = due.shift() as number;
         const { version, results } = await this.#send(partition, options, true);
         this.#mayBeApplied ||= version !== null;
-        if (isSweeping(results)) sweeping.push(partition);
+        found.set(partition, results);
       }
     };
     const failed = (error: unknown) => {
@@ -103,7 +94,7 @@ export class PartitionFlush {
     };
     await Promise.all(Array.from({ length: PARTITIONS_AT_ONCE }, () => flushDue().catch(failed)));
     if (errors.length > 0) throw errors[0];
-    return sweeping;
+    return found;
   }
 
   /** A call without keys never shares a transaction, so no other write can follow a mark. */

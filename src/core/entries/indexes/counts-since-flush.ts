@@ -1,0 +1,90 @@
+/**
+ * Counts the keys that a database has gained since a flush mark has hidden all its others. The
+ * counts depend only on the entries, so every replica has them, however it got its mark.
+ */
+import { madeProgress } from "#base/progress.ts";
+import type { FlushMarks } from "../flush-marks.ts";
+import { clientVersionAt } from "../formats/body.ts";
+import { compareVersions, type Version } from "../formats/version.ts";
+import type { EntryStore } from "../store/entry-store.ts";
+import { DatabaseCounts } from "./database-counts.ts";
+import type { VersionIndex } from "./version-index.ts";
+
+interface Flushed {
+  readonly version: Version;
+  readonly counts: DatabaseCounts;
+}
+
+export class CountsSinceFlush {
+  readonly #store: EntryStore;
+  #marks: FlushMarks | undefined;
+  #databases = new Map<number, Flushed>();
+
+  constructor(store: EntryStore) {
+    this.#store = store;
+  }
+
+  get isEmpty(): boolean {
+    return this.#databases.size === 0;
+  }
+
+  /** Undefined unless a mark covers the whole database. */
+  of(database: number): DatabaseCounts | undefined {
+    return this.#databases.get(database)?.counts;
+  }
+
+  /** Counts a key that was added, or with `sign` −1, is about to be removed. */
+  count(database: number, number: number, sign: 1 | -1): void {
+    const flushed = this.#databases.get(database);
+    if (flushed === undefined || !this.#isNewer(number, flushed.version)) return;
+    flushed.counts.count(this.#store.records.expiresAtMs(number), sign);
+  }
+
+  /** Switches to these marks. A new one costs a pass over the entries that are newer than it. */
+  follow(marks: FlushMarks | undefined, byVersion: VersionIndex): void {
+    if (marks === this.#marks) return;
+    const earlier = this.#databases;
+    const added = new Map<number, Flushed>();
+    this.#marks = marks;
+    this.#databases = new Map();
+    for (const [database, version] of marks?.databases ?? []) {
+      const known = earlier.get(database);
+      const isKnown = known !== undefined && compareVersions(known.version, version) === 0;
+      const flushed = isKnown ? known : { version, counts: new DatabaseCounts() };
+      this.#databases.set(database, flushed);
+      if (!isKnown) added.set(database, flushed);
+    }
+    for (const { number, counts } of this.#newer(added, byVersion)) {
+      counts.count(this.#store.records.expiresAtMs(number), 1);
+    }
+  }
+
+  /** Yields the record numbers of all keys that it counts. */
+  numbers(byVersion: VersionIndex): IteratorObject<number> {
+    return this.#newer(this.#databases, byVersion).map(({ number }) => number);
+  }
+
+  *#newer(databases: ReadonlyMap<number, Flushed>, byVersion: VersionIndex) {
+    if (databases.size === 0) return;
+    const store = this.#store;
+    const sequences = databases.values().map(({ version }) => version.sequence);
+    for (const number of byVersion.above(sequences.reduce((a, b) => Math.min(a, b)))) {
+      madeProgress();
+      if (store.records.isTombstone(number)) continue;
+      const flushed = databases.get(store.databaseOf(number) ?? -1);
+      if (flushed && this.#isNewer(number, flushed.version)) {
+        yield { number, counts: flushed.counts };
+      }
+    }
+  }
+
+  /** The opposite of `FlushMarks.hides`, without decoding the record. */
+  #isNewer(number: number, mark: Version): boolean {
+    const { records } = this.#store;
+    const sequence = records.sequence(number);
+    if (sequence <= mark.sequence) return false;
+    const { bytes, bodyStart } = records.body(number);
+    const written = clientVersionAt(bytes, bodyStart) ?? { epoch: records.epoch(number), sequence };
+    return compareVersions(written, mark) > 0;
+  }
+}

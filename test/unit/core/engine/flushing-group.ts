@@ -1,0 +1,80 @@
+/** A group or a single node in virtual time, on real disks, that runs Redis commands and flushes. */
+import type { Operation } from "#core/contracts/requests/operations.ts";
+import type { NodeSettings } from "#core/replication/options.ts";
+import { FLUSH_OPTIONS } from "#server/redis/commands/keys/flush-call.ts";
+import { commandOf } from "#server/redis/commands/table/table.ts";
+import { callBy, callOf } from "#server/redis/commands/toolkit/plans.ts";
+import { createInterpreter } from "#server/redis/interpreter/interpreter.ts";
+import type { MemoryClusterOptions } from "../../../support/in-process/memory-cluster.ts";
+import { Changing } from "../replication/changing-cluster.ts";
+import { redisServer } from "./redis-leader.ts";
+
+const server = redisServer();
+
+export class FlushingGroup extends Changing {
+  /** The database of later commands. */
+  database = 0;
+
+  constructor(options: MemoryClusterOptions, settings: Partial<NodeSettings> = {}) {
+    super(options);
+    for (const member of this.all) {
+      member.interpreter = { run: createInterpreter({ server }).run };
+      Object.assign(member.settings, settings);
+    }
+  }
+
+  get replica() {
+    return this.leading.node.group.replica;
+  }
+
+  /** Resolves to the reply of a command that runs at the leader. */
+  ask(line: string | string[]): Promise<string | undefined> {
+    const args = typeof line === "string" ? line.split(" ") : line;
+    const command = commandOf(args);
+    if (command.kind === "node") throw new Error(`${args[0]} does not run at a leader`);
+    const session = this.#session();
+    const isView = command.kind === "view";
+    return this.#run(
+      isView ? [callOf(command, args, session)] : command.plan(args, session).operations,
+    );
+  }
+
+  /** Stores the keys `old:0` and up, in batches of 100. */
+  async fill(count: number): Promise<void> {
+    for (let from = 0; from < count; from += 100) {
+      const pairs = Array.from({ length: 100 }, (_, at) => [`old:${from + at}`, "1"]);
+      await this.ask(["MSET", ...pairs.flat()]);
+    }
+  }
+
+  /** Writes a mark. `limits` are those that the client's node sends. */
+  flush({ name = "FLUSHDB", prefix = "", limits = ["0", "0"] } = {}) {
+    const token = { name: "app", role: "write", prefix } as const;
+    const call = { keys: [], args: [name, FLUSH_OPTIONS.mayMark, ...limits], writes: true };
+    return this.#run([callBy({ ...this.#session(), token }, call)]);
+  }
+
+  poll() {
+    const call = { keys: [], args: ["FLUSHDB", FLUSH_OPTIONS.poll], writes: false };
+    return this.#run([callBy(this.#session(), call)]);
+  }
+
+  /** The keys of database 0 that this member lists. */
+  keysAt({ service } = this.leading): string[] {
+    return [...service.entries()].flatMap((entry) => entry?.key ?? []);
+  }
+
+  async untilUnmarked(): Promise<void> {
+    const running = this.all.filter((member) => member.running);
+    await this.untilHolds(() => running.every(({ node }) => !node.group.replica.flushMarks));
+  }
+
+  #session() {
+    return { server, protocol: 2, database: this.database, token: undefined } as const;
+  }
+
+  async #run(operations: readonly Operation[]) {
+    const transaction = { conditions: [], operations, unversioned: true };
+    return (await this.outcome(this.leading.service.execute(transaction))).results[0]?.value;
+  }
+}
