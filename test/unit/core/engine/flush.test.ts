@@ -190,6 +190,7 @@ test("the next leader hides the same keys, and completes the sweep", async () =>
   await group.outcome(next.service.promote({ force: false }));
   expect(next.service.databaseStats(0).keys).toBe(1);
   expect(keysAt(next)).toEqual(["late"]);
+  group.leader.start();
   await sweep();
   expect(keysAt(group.follower(1))).toEqual(["late"]);
 });
