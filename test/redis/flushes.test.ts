@@ -28,12 +28,12 @@ describe("a flush through a follower", () => {
       await waitUntil(async () => (await flusher.ask("INFO")).includes("blocked_clients:2"));
       await watcher.ask("WATCH watched");
       await cache.oneByOne(["HELLO 3", "CLIENT TRACKING ON", "GET watched"]);
-      const broadcast = open();
-      await broadcast.oneByOne(["HELLO 3", "CLIENT TRACKING ON BCAST PREFIX old: PREFIX end"]);
       if (count === LARGE) {
         const replies = await flusher.pipelined(["MULTI", "FLUSHDB", "EXEC"]);
         expect(replies.at(-1)).toContain("send the flush by itself");
       }
+      const broadcast = open();
+      await broadcast.oneByOne(["HELLO 3", "CLIENT TRACKING ON BCAST PREFIX old: PREFIX end"]);
       await expectWholeTransactions(flusher, open(leader));
       expect(await consumed).toMatch(/^-(UNBLOCKED|NOGROUP) /);
       expect((await watcher.pipelined(["MULTI", "SET x 1", "EXEC"])).at(-1)).toBe("*-1\r\n");

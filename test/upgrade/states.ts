@@ -194,7 +194,7 @@ export const STATES: Readonly<Record<string, State>> = {
   },
 };
 
-/** Stores the keys, and resolves once a flush hides them. A cluster replies only after the sweep. */
+/** Stores the keys, and resolves once a flush hides them. A cluster replies after the sweep. */
 async function beginFlush({ redisPort }: Place, database: number, keys: readonly string[]) {
   using flusher = new Wire(redisPort);
   using reader = new Wire(redisPort);

@@ -6,9 +6,9 @@ import { storedKey } from "#core/entries/keys/databases.ts";
 import type { Replica } from "#core/entries/replica.ts";
 
 /**
- * Says what is wrong with the replica, if anything. `answered` is the version of the last flush that
- * has replied before its sweep. A replica that has this mark, or whatever has replaced it, must hide
- * every older key, whichever entries it lacks.
+ * Says what is wrong with the replica, if anything. `answered` is the version of the last flush
+ * that has replied before its sweep. A replica that has this mark, or whatever has replaced it,
+ * must hide every older key, whichever entries it lacks.
  */
 export function faultOf(replica: Replica, database: number, answered: Version | undefined) {
   const range = { prefix: storedKey(database, ""), after: null, values: false };

@@ -2,7 +2,7 @@
  * Encodes `hello`. Releases up to 0.8 accept exactly four texts in it, so most of its facts travel
  * as marks around the instance:
  *
- *   [checking~][calls~ or topics~]INSTANCE[~B<build>][~C<cluster ID>][~D][~R<revision>]~L<level>~4~2
+ *   [checking~][calls~ or topics~]INSTANCE[~B<build>][~C<cluster>][~D][~R<revision>]~L<level>~4~2
  *
  * A new fact can also be appended as a field, and read only if bytes are left, because a node
  * ignores whatever follows the fields that it knows. Release 0.8 refuses such a `hello`, so no

@@ -1,4 +1,4 @@
-/** A group or a single node in virtual time, on real disks, that runs Redis commands and flushes. */
+/** A group or a single node in virtual time that runs Redis commands and flushes. */
 import type { Operation } from "#core/contracts/requests/operations.ts";
 import type { NodeSettings } from "#core/replication/options.ts";
 import { FLUSH_OPTIONS } from "#server/redis/commands/keys/flush-call.ts";
