@@ -17,7 +17,6 @@ import type {
   TransactionAnswer,
 } from "../contracts/requests/transaction.ts";
 import type { Wait, Waiting } from "../contracts/requests/wait.ts";
-import { FLUSH_KEY } from "../entries/flush-marks.ts";
 import type { Entry } from "../entries/formats/entry.ts";
 import { type ReadEntry, readAt } from "../entries/formats/reading.ts";
 import { addOrReject, Batch, type BatchParts } from "./batch.ts";
@@ -136,10 +135,6 @@ class LeaderEngine implements Engine {
     timing?.startQuorum(leader);
     try {
       entry = await leader.readCommitted(key);
-      if (leader.replica.flushMarks?.hides(entry)) {
-        if (this.#parts.sweep.isMarkUncommitted) await leader.readCommitted(FLUSH_KEY);
-        return undefined;
-      }
     } finally {
       timing?.stop(leader.monotonicMs());
     }

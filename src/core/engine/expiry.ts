@@ -146,7 +146,7 @@ export class Expiry {
         this.#writes.wake();
         view.checked.reset(key);
         // The fields of a flushed hash would stay due, and hold up those of other hashes.
-        if (replica.flushMarks?.hides(replica.outline(key))) view.delete(key);
+        if (replica.isHidden(key)) view.delete(key);
         if (view.live(view.outline(key))?.type !== "hash") return;
         view.work.unheld(() => new Hash(view, key).deleteExpired(entries), Infinity);
         if (!view.has(key)) view.events?.add("g del", key);

@@ -148,7 +148,7 @@ export class KeyEvents {
     if (events === undefined) return;
     const { replica, sequence } = this.#leader;
     for (const { key } of tombstones) {
-      if (!replica.flushMarks?.hides(replica.outline(key))) events.add(type, key);
+      if (!replica.isHidden(key)) events.add(type, key);
     }
     this.#hold(events, sequence + batches);
   }

@@ -28,6 +28,8 @@ export class KeyListing {
   readonly #unordered = new Map<string, string[]>();
   /** The replica's client keys that the request has yet to wait for, if it lists them. */
   #uncommitted: Set<string> | undefined;
+  /** The hidden keys that the batch has written. */
+  readonly #overwritten = new Set<string>();
 
   constructor(view: Lister, source: ReadSource, writes: readonly Write[]) {
     this.#view = view;
@@ -48,18 +50,21 @@ export class KeyListing {
     return order.slice(start, order.rank(prefix + PAST_ALL_KEYS));
   }
 
-  /** Like `from`, but starts at this fraction of the keys, and wraps around. */
-  *around(prefix: string, fraction: number): Generator<string> {
+  /** Like `from`, but tries only `count` keys, from this fraction of them on, and wraps around. */
+  *around(prefix: string, fraction: number, count: number): Generator<string> {
     const order = this.#orderOf(prefix);
     const isAll = prefix === rootOf(prefix);
     const start = isAll ? 0 : order.rank(prefix);
     const end = isAll ? order.size : order.rank(prefix + PAST_ALL_KEYS);
-    const first = start + Math.floor(fraction * (end - start));
-    yield* order.slice(first, end);
-    yield* order.slice(start, first);
+    const size = end - start;
+    const first = Math.floor(fraction * size);
+    for (let tried = 0; tried < Math.min(count, size); tried++) {
+      const key = order.keyAt(start + ((first + tried) % size));
+      if (!this.#source.replica.isHidden(key) || this.#overwritten.has(key)) yield key;
+    }
   }
 
-  /** How many keys `from` yields. A reply must use `count` instead. */
+  /** The most keys that `from` yields. A reply must use `count` instead. */
   size(prefix: string): number {
     const order = this.#orderOf(prefix);
     return order.rank(prefix + PAST_ALL_KEYS) - order.rank(prefix);
@@ -73,14 +78,8 @@ export class KeyListing {
   count(prefix: string): number {
     let count = this.size(prefix);
     for (const key of this.#uncommitted ?? []) if (covers(prefix, key)) this.reveal(key);
-    const { replica } = this.#source;
-    const { flushMarks } = replica;
-    if (flushMarks === undefined) return count;
-    for (const entry of replica.walk({ prefix, after: null, values: false })) {
-      madeProgress();
-      if (flushMarks.hides(entry) && this.#view.written(entry.key) === undefined) count -= 1;
-    }
-    return count;
+    for (const key of this.#overwritten) if (covers(prefix, key)) count += 1;
+    return count - this.#source.replica.ranks(rootOf(prefix)).countHidden(prefix);
   }
 
   /** Must be called for a listed key before the reply depends on it. */
@@ -99,6 +98,7 @@ export class KeyListing {
     for (const key of this.#unordered.get(root)?.splice(0) ?? []) {
       const write = this.#view.written(key);
       order.change(key, write === undefined || write.value !== undefined ? key : undefined);
+      if (replica.isHidden(key)) this.#overwritten.add(key);
       madeProgress();
     }
     return order;

@@ -178,6 +178,11 @@ export class View {
     return this.#batch.sweep;
   }
 
+  /** See Replica. */
+  get reclaimBytesMax(): number {
+    return this.#source.replica.reclaimBytesMax;
+  }
+
   /** Undefined in a group. */
   get partition(): number | undefined {
     return this.#source.partition;
@@ -326,9 +331,7 @@ export class View {
    */
   deleteAll(prefix: string, found?: (key: string) => void): void {
     this.#source.observer?.flushes(prefix);
-    const { replica } = this.#source;
     for (const key of this.listing.from(prefix)) {
-      if (replica.flushMarks?.hides(replica.outline(key)) && !this.#written(key)) continue;
       if (found !== undefined && this.live(this.#outline(key, true))) found(key);
       this.work.wrote("keys", this.#store({ key, value: undefined }), key.length);
     }
@@ -501,10 +504,7 @@ export class View {
 
   #noteChange(key: string, events: RequestEvents): void {
     if (isInternal(key) || events.changed.has(key)) return;
-    const { replica } = this.#source;
-    const unflushed = (entry?: WalkedEntry) =>
-      replica.flushMarks?.hides(entry) ? undefined : entry;
-    const stored = this.#written(key) ?? unflushed(replica.outline(key));
+    const stored = this.#written(key) ?? this.#source.replica.outline(key);
     const before = this.live(stored);
     events.changed.set(key, before);
     // No sweep will find an expired key that is overwritten first.
@@ -514,7 +514,9 @@ export class View {
   #committed(key: string): Write | undefined {
     const known = this.#read?.get(key);
     if (known !== undefined) return known;
-    const read = this.#asRead(this.#source.replica.get(key));
+    const { replica } = this.#source;
+    const entry = INJECTED_BUG === "flush-unhidden" ? replica.getStored(key) : replica.get(key);
+    const read = this.#asRead(entry);
     if (read === undefined) return undefined;
     this.#read ??= new ByKey();
     this.#read.set(read);
@@ -523,8 +525,6 @@ export class View {
 
   #asRead(entry: WalkedEntry | undefined, isUse = true): WalkedEntry | undefined {
     if (entry === undefined || isHidden(entry, this.#source)) return undefined;
-    const { flushMarks } = this.#source.replica;
-    if (flushMarks?.hides(entry) && INJECTED_BUG !== "flush-unhidden") return undefined;
     const { key, value, type, valueBytes, expiresAtMs, epoch, sequence } = entry;
     if (expiresAtMs !== undefined) this.#source.downtime.checkExpiry(expiresAtMs);
     this.work.foundKey(key);

@@ -2,7 +2,7 @@
 import { refusal } from "#base/errors.ts";
 import { idOfMember, isMemberKey } from "./collections/member-entry.ts";
 import { parseMetadata } from "./collections/metadata.ts";
-import { FLUSH_KEY, type FlushMarks } from "./flush-marks.ts";
+import { FLUSH_KEY, type FlushMarks, masked } from "./flush-marks.ts";
 import { isChunkKey } from "./formats/chunks.ts";
 import { type Entry, toEntry } from "./formats/entry.ts";
 import { asInitial, type ReadEntry, readChange } from "./formats/reading.ts";
@@ -26,11 +26,14 @@ export function* walkForBackup(
   clockMs: () => number,
   wholeUpTo: () => number | undefined = () => undefined,
 ): Generator<ReadEntry | undefined> {
+  // A follower with gaps may get the deletion of this mark before the end of its sweep.
+  const { flushMarks } = replica;
+  let flushed = replica.sequenceOf(FLUSH_KEY);
   const read = (entry: Entry) => {
     const { key } = entry;
     const isData = isMemberKey(key)
-      ? !isChunkKey(key) && replica.collections.isOwned(idOfMember(key))
-      : !isInternal(key) || isLibraryKey(key);
+      ? !isChunkKey(key) && replica.hasVisibleOwner(idOfMember(key), flushMarks)
+      : (!isInternal(key) || isLibraryKey(key)) && !flushMarks?.hides(entry);
     return isData ? readChange(entry, clockMs) : undefined;
   };
   let position = replica.newest;
@@ -55,7 +58,7 @@ export function* walkForBackup(
       yield shown?.ttlMs === 0 ? undefined : shown && asInitial(shown);
       if (dropped.length > 0) for (const tombstone of takeDropped()) yield read(tombstone);
     }
-    for (let flushed = 0; ; ) {
+    for (;;) {
       const page = scan.next(position, Math.max(position, replica.newest));
       const entries = [...takeDropped(), ...page.entries];
       if (entries.length > 0) {
@@ -74,11 +77,11 @@ export function* walkForBackup(
   if (watermark !== undefined) yield* repairsAbove(replica, watermark).map(read);
 }
 
-/** Yields a delete of each hidden key. Without a leader, no sweep would write those. */
+/** Yields a delete of each key that a later flush hides. Without a leader, no sweep would. */
 function* flushedKeys(replica: Replica, marks: FlushMarks): Generator<ReadEntry | undefined> {
   for (const prefix of marks.prefixes) {
-    for (const entry of marks.masking(replica.walk({ prefix, after: null, values: false }))) {
-      yield entry.value === undefined ? entry : undefined;
+    for (const entry of replica.walkStored({ prefix, after: null, values: false })) {
+      yield marks.hides(entry) ? masked(entry) : undefined;
     }
   }
 }
@@ -86,11 +89,15 @@ function* flushedKeys(replica: Replica, marks: FlushMarks): Generator<ReadEntry 
 function repairsAbove(replica: Replica, watermark: number): Entry[] {
   const { writes } = planRepair(replica, watermark);
   const deleted = writes.filter(({ key, value }) => value === undefined && !isMemberKey(key));
-  const entryOf = (key: string) => replica.get(key) as Entry;
+  const entryOf = (key: string) => replica.getStored(key) as Entry;
   const ids = deleted.map(({ key }) => [parseMetadata(entryOf(key).value ?? "").id, key] as const);
   // The old name of a renamed list has added its own ends to that ID. The new name replaces them.
   const owners = [...replica.collections.keysOf(new Map(ids)).values()].flat().map(entryOf);
-  return [...owners.sort(compareVersions), ...writes].map((write, at) =>
+  // A new version would make a hidden key visible.
+  const repairs = [...owners.sort(compareVersions), ...writes].filter(
+    ({ key }) => !replica.isHidden(key),
+  );
+  return repairs.map((write, at) =>
     toEntry({ ...write, clientVersion: undefined }, 0, replica.newest + 1 + at),
   );
 }

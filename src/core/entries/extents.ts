@@ -21,7 +21,7 @@ export type Extent = readonly [first: string, last: string];
 export function withExtents(entries: readonly Entry[], upTo: number, replica: Replica): Entry[] {
   const removals = entries.filter(({ key, value }) => value === undefined && isMemberKey(key));
   const extents = [...new Set(removals.map(({ key }) => idOfMember(key)))].flatMap((id) => {
-    const owner = replica.get(replica.collections.ownerOf(id) ?? prefixOf(id));
+    const owner = replica.getStored(replica.collections.ownerOf(id) ?? prefixOf(id));
     if (owner === undefined || !isCollection(owner.type)) return [];
     const end = hasIds(owner.type) ? GROUP_MARK : hasPositions(owner.type) ? AFTER_ALL : undefined;
     const value = joinFields(end === undefined ? [] : extentOf(owner, end, replica));

@@ -3,6 +3,7 @@ import { type Entry, versionOf } from "./formats/entry.ts";
 import { compareVersions, type Version } from "./formats/version.ts";
 import { clientKey, databaseOf } from "./keys/databases.ts";
 import { covers, INTERNAL_PREFIX } from "./keys/internal-keys.ts";
+import type { Records } from "./store/records.ts";
 
 export const FLUSH_KEY = `${INTERNAL_PREFIX}flush`;
 
@@ -17,10 +18,16 @@ function isWhole({ prefix }: StoredMark): boolean {
   return clientKey(prefix) === "";
 }
 
+type Mark = Required<StoredMark>;
+
+/** This class alone decides which keys are hidden. Readers get its verdict from `Replica`. */
 export class FlushMarks {
-  readonly #marks: readonly Required<StoredMark>[];
+  /** That of their entry. No flush among them is newer. */
+  readonly version: Version;
+  readonly #marks: readonly Mark[];
 
   private constructor(stored: readonly StoredMark[], own: Version) {
+    this.version = own;
     this.#marks = stored.map(({ prefix, version = own }) => ({ prefix, version }));
   }
 
@@ -64,18 +71,27 @@ export class FlushMarks {
   }
 
   hides(entry: Entry | undefined): boolean {
-    if (entry?.value === undefined) return false;
-    const written = versionOf(entry);
-    return this.#marks.some(
-      ({ prefix, version }) => compareVersions(written, version) <= 0 && covers(prefix, entry.key),
-    );
+    return entry?.value !== undefined && this.#hiding(entry.key, versionOf(entry)) !== undefined;
   }
 
-  /** Yields the hidden entries without a value, so that the caller can pause among them. */
-  *masking(entries: Iterable<Entry>): Generator<Entry> {
-    for (const entry of entries) {
-      const { key, epoch, sequence } = entry;
-      yield this.hides(entry) ? { key, value: undefined, epoch, sequence } : entry;
-    }
+  /** A mark that hides this record, if there is one. It decodes no value. */
+  hidingRecord(records: Records, number: number, key?: string): Mark | undefined {
+    const written = records.clientVersion(number);
+    if (compareVersions(written, this.version) > 0 || records.isTombstone(number)) return undefined;
+    return this.#hiding(key ?? records.key(number), written);
   }
+
+  #hiding(key: string, written: Version): Mark | undefined {
+    return this.#marks.find((mark) => isUpTo(written, mark) && covers(mark.prefix, key));
+  }
+}
+
+/** Whether a value with this client version is hidden, given that the mark covers its key. */
+export function isUpTo(written: Version, { version }: Mark): boolean {
+  return compareVersions(written, version) <= 0;
+}
+
+/** What a walk yields for a hidden entry, so that its caller can pause among many of them. */
+export function masked({ key, epoch, sequence }: Entry): Entry {
+  return { key, value: undefined, epoch, sequence };
 }

@@ -7,6 +7,7 @@ import type { Piece } from "./formats/json-string.ts";
 import { unpacked } from "./formats/packed-entry.ts";
 import type { CountsSinceFlush } from "./indexes/counts-since-flush.ts";
 import type { ChangeListener } from "./indexes/digest.ts";
+import { HiddenRuns } from "./indexes/hidden-runs.ts";
 import type { KeyUsage } from "./indexes/key-usage.ts";
 import { LiveKeys } from "./indexes/live-keys.ts";
 import type { Recent } from "./indexes/recent.ts";
@@ -36,6 +37,7 @@ export class IndexedStore {
   readonly tombstones = new VersionIndex();
   readonly live = new LiveKeys(this.store);
   readonly collections = new CollectionIndex(this.store, this.live.fieldExpiries);
+  readonly hiddenRuns: HiddenRuns = new HiddenRuns(this);
   /** The digests and frozen replicas that are being read. */
   readonly walks = new Set<ChangeListener>();
   /** Those of the large JSON strings that were read in part, by record number. */
@@ -219,6 +221,8 @@ export class IndexedStore {
     this.#stored += 1;
     this.live.add(number, database, expiresAtMs);
     this.usage?.written(number);
+    if (this.hiddenRuns.isEmpty || database === undefined) return;
+    this.hiddenRuns.written(this.records.key(number), database);
   }
 
   /** Removes a record's entry from the indexes and walks before it leaves the store. */

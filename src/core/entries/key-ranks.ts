@@ -1,20 +1,29 @@
-/** The live keys of one database or collection, by rank. It is valid until the next write. */
+/**
+ * The live keys of one database or collection, by rank, including those that a flush hides. It is
+ * valid until the next write.
+ */
 
 import { PAST_ALL_KEYS } from "#base/binary-keys.ts";
+import { madeProgress } from "#base/progress.ts";
 import { isMemberKey, isScored } from "./collections/member-entry.ts";
 import type { IndexedStore } from "./indexed-store.ts";
+import { clientKey, databaseOf } from "./keys/databases.ts";
 import { INTERNAL_PREFIX } from "./keys/internal-keys.ts";
 
 export class KeyRanks {
   readonly size: number;
   readonly #index: { rank(key: string): number; keyAt(rank: number): string };
   readonly #store: IndexedStore["store"];
+  /** Undefined for a collection. */
+  readonly #data: IndexedStore | undefined;
   readonly #start: number;
   /** Database 0 lies on both sides of the reserved keys. */
   readonly #reservedStart: number = 0;
   readonly #reserved: number = 0;
 
-  constructor({ store, collections }: IndexedStore, prefix: string) {
+  constructor(data: IndexedStore, prefix: string) {
+    const { store, collections } = data;
+    this.#data = isMemberKey(prefix) ? undefined : data;
     const index = isMemberKey(prefix) && !isScored(prefix) ? collections : store;
     this.#index = index;
     this.#store = store;
@@ -36,6 +45,30 @@ export class KeyRanks {
 
   keyAt(rank: number): string {
     return this.#index.keyAt(this.#rankInIndex(rank));
+  }
+
+  /** How many keys from this rank on are hidden. After a long run of them, more may follow. */
+  hiddenFrom(rank: number): number {
+    return this.#data?.hiddenRuns.lengthAt(this, rank) ?? 0;
+  }
+
+  /** How many of the keys with this prefix are hidden. */
+  countHidden(prefix: string): number {
+    const data = this.#data;
+    if (data?.live.flushMarks === undefined) return 0;
+    const database = databaseOf(prefix);
+    const isWhole = clientKey(prefix) === "" && !data.live.flushMarks.coversPartOf(database);
+    const visible = isWhole ? data.sinceFlush.of(database) : undefined;
+    if (visible !== undefined) return this.size - visible.keys;
+    const end = this.rank(prefix + PAST_ALL_KEYS);
+    let count = 0;
+    for (let rank = this.rank(prefix); rank < end; ) {
+      madeProgress();
+      const hidden = Math.min(this.hiddenFrom(rank), end - rank);
+      count += hidden;
+      rank += Math.max(1, hidden);
+    }
+    return count;
   }
 
   /** Only for a database. */

@@ -7,6 +7,9 @@
  *
  * A delete leaves a tombstone, an entry without a value. Otherwise a delayed older entry would
  * resurrect the key. The leader decides when tombstones are dropped (replication/leader/purge.ts).
+ *
+ * A large flush only hides its keys at first. `get`, `outline`, `peek`, `walk` and `run` leave them
+ * out. test/architecture/readers.test.ts lists the code that may read stored entries in other ways.
  */
 
 import { invariant } from "#base/invariant.ts";
@@ -41,6 +44,7 @@ import { ExpiryIndex } from "./store/expiry-index.ts";
 import type { KeyRun } from "./store/key-run.ts";
 import { NO_RECORD } from "./store/places.ts";
 import { VersionScan } from "./version-scan.ts";
+import { walkVisible } from "./visible-walk.ts";
 import { WriteBuffer } from "./write-buffer.ts";
 
 export interface ListOptions extends KeyRange {
@@ -56,6 +60,8 @@ export class Replica {
   usage: KeyUsage | undefined;
   /** Set by every change, and cleared by whoever stores the changes. */
   isDirty = true;
+  /** Set during a local save. It returns how many more bytes of deleted entries that may keep. */
+  saveRoom: (() => number) | undefined;
   readonly #buffer = new WriteBuffer();
   readonly #load = new BulkLoad();
   #horizon = 0;
@@ -74,10 +80,20 @@ export class Replica {
     return this.#data.store.size;
   }
 
-  /** How many client keys have a value, in all databases. */
+  /** How many client keys have a value, in all databases, including those that a flush hides. */
   get keys(): number {
     const { store, tombstones, live } = this.#data;
     return store.size - tombstones.size - live.internal;
+  }
+
+  /** Like `keys`, without the hidden keys of whole databases. */
+  get visibleKeys(): number {
+    return this.keys - this.#data.flushedKeys;
+  }
+
+  /** How many bytes of entries reclaiming may delete now. Below 0, it must wait for a save. */
+  get reclaimBytesMax(): number {
+    return this.saveRoom?.() ?? Number.POSITIVE_INFINITY;
   }
 
   /** The memory of all entries, including tombstones and indexes, but not garbage. */
@@ -218,7 +234,7 @@ export class Replica {
     return live.internal - collections.members;
   }
 
-  /** Set during a large flush. Whoever reads keys for a client must leave out the hidden ones. */
+  /** Set during a large flush. */
   get flushMarks(): FlushMarks | undefined {
     return this.#data.live.flushMarks;
   }
@@ -254,14 +270,33 @@ export class Replica {
     return ExpiryIndex.expiredIn(indexes, nowMs, limit).map((number) => records.key(number));
   }
 
-  /** The key's entry, which may be a tombstone. */
+  /** Whether the key has a stored value that a flush hides. */
+  isHidden(key: string): boolean {
+    return this.flushMarks?.hides(this.outlineStored(key)) === true;
+  }
+
+  /** Whether a key that these marks do not hide refers to the collection with this ID. */
+  hasVisibleOwner(id: string, marks: FlushMarks | undefined): boolean {
+    if (marks === undefined) return this.collections.isOwned(id);
+    const owner = this.collections.ownerOf(id);
+    return owner !== undefined && !marks.hides(this.outlineStored(owner));
+  }
+
+  /** The key's entry, which may be a tombstone. A hidden key has none. */
   get(key: string): Entry | undefined {
+    const data = this.#data;
+    const number = findVisible(data, key);
+    return number === NO_RECORD ? undefined : data.records.entry(number, key);
+  }
+
+  /** Like `get`, but also for a hidden key. */
+  getStored(key: string): Entry | undefined {
     const { store, records } = this.#data;
     const number = store.find(key);
     return number === NO_RECORD ? undefined : records.entry(number, key);
   }
 
-  /** Like `get` for this entry's key, without decoding either. It is valid until the next write. */
+  /** Like `getStored` for this entry's key, without decoding. It is valid until the next write. */
   currentFor(entry: Entry): Entry | undefined {
     const { store, records } = this.#data;
     const number = store.findFor(entry);
@@ -270,6 +305,13 @@ export class Replica {
 
   /** Like `get`, but a value other than metadata is empty, so its size costs no time. */
   outline(key: string): WalkedEntry | undefined {
+    const data = this.#data;
+    const number = findVisible(data, key);
+    return number === NO_RECORD ? undefined : data.records.withoutValue(number, key);
+  }
+
+  /** Like `outline`, but also for a hidden key. */
+  outlineStored(key: string): WalkedEntry | undefined {
     const { store, records } = this.#data;
     const number = store.find(key);
     return number === NO_RECORD ? undefined : records.withoutValue(number, key);
@@ -277,9 +319,9 @@ export class Replica {
 
   /** Like `get`, without decoding the entry. The bytes are valid only until the next write. */
   peek(key: string): BodyBytes | undefined {
-    const { store, records } = this.#data;
-    const number = store.find(key);
-    return number === NO_RECORD ? undefined : records.body(number);
+    const data = this.#data;
+    const number = findVisible(data, key);
+    return number === NO_RECORD ? undefined : data.records.body(number);
   }
 
   /** Divides a JSON string once, and keeps the result as long as this key keeps its entry. */
@@ -419,13 +461,21 @@ export class Replica {
     yield* walkAll(this.#data);
   }
 
-  /** Yields live entries in key order (see key-order.ts). Concurrent writes may be included. */
-  *walk(range: KeyRange): Generator<WalkedEntry> {
+  /**
+   * Yields live entries in key order (see key-order.ts). Concurrent writes may be included. Among
+   * hidden keys, it yields entries without a value, so that the caller can pause.
+   */
+  walk(range: KeyRange): Generator<WalkedEntry> {
+    return walkVisible(this, range);
+  }
+
+  /** Like `walk`, but hidden keys are yielded like any other. */
+  *walkStored(range: KeyRange): Generator<WalkedEntry> {
     const replacements = this.#replacements;
     for (const entry of walkRange(this.#data.store, range)) {
       yield entry;
       if (this.#replacements === replacements) continue;
-      return yield* this.walk({ ...range, after: entry.key });
+      return yield* this.walkStored({ ...range, after: entry.key });
     }
   }
 
@@ -434,7 +484,7 @@ export class Replica {
     return new KeyRanks(this.#data, prefix);
   }
 
-  /** Like `outline`, for all client keys that were written or deleted after this number. */
+  /** Like `outlineStored`, for all client keys that were written or deleted after this number. */
   outlinesAbove(sequence: number): WalkedEntry[] {
     const { store, records, byVersion } = this.#data;
     const numbers = byVersion.above(sequence).filter((number) => {
@@ -446,7 +496,7 @@ export class Replica {
 
   /** The next `count` entries of a range, for adding up those that are live at `nowMs`. */
   run(start: RunStart, count: number, nowMs: number): KeyRun {
-    return this.#data.store.run(start, count, nowMs);
+    return this.#data.store.run(start, count, { nowMs, marks: this.flushMarks });
   }
 
   /**
@@ -544,6 +594,14 @@ export class Replica {
   compacting(): Generator<undefined> {
     return this.#data.compacting();
   }
+}
+
+/** Like `EntryStore.find`, but a hidden key has no record. */
+function findVisible({ store, records, live }: IndexedStore, key: string): number {
+  const marks = live.flushMarks;
+  const number = store.find(key);
+  if (marks === undefined || number === NO_RECORD) return number;
+  return marks.hidingRecord(records, number, key) === undefined ? number : NO_RECORD;
 }
 
 const NO_QUOTA = { entries: 0, budget: 0 };

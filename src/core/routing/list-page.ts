@@ -18,7 +18,7 @@ const PAGE_UNITS_MAX = 8 * 1024 * 1024;
  */
 const PASSED_KEYS = 256;
 
-/** Yields a replica's keys in order. Entries without a value are deleted or expired. */
+/** Yields a replica's keys in order. Entries without a value are deleted, flushed or expired. */
 export type Walk = (range: KeyRange) => Iterable<ReadEntry>;
 
 /**
@@ -40,8 +40,8 @@ export function listPage(
     const common = commonPrefixOf(key, options);
     const isListed = common !== undefined && common === listedPrefix;
     if (value === undefined || isListed) {
-      passed += 1;
-      if (passed === PASSED_KEYS) slice = clock.scheduler.pacer.slice(UNSTOPPABLE);
+      passed += entry.passed ?? 1;
+      if (passed >= PASSED_KEYS) slice ??= clock.scheduler.pacer.slice(UNSTOPPABLE);
       if (!slice?.over) continue;
       if (isListed) return { items, next: common };
       // As `next`, a deleted key that equals its common prefix would hide the keys below it.

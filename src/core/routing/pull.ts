@@ -42,7 +42,8 @@ export async function pull(options: PullOptions, asked: PullRequest): Promise<nu
   const { node, clock } = options;
   const to = addressOf(options, asked.source);
   const slice = clock.scheduler.pacer.slice(asked.signal);
-  const isAwaited = (one: Wanted) => isNewer(one, copyFor(options, one.key)?.replica.get(one.key));
+  const isAwaited = (one: Wanted) =>
+    isNewer(one, copyFor(options, one.key)?.replica.getStored(one.key));
   let awaited: Wanted[] = [];
   for await (const entries of fetchEntries(options, to, asked.keys)) {
     const injected: Entry[] = [];

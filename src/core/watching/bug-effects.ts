@@ -5,5 +5,5 @@ import type { Replica } from "../entries/replica.ts";
 
 /** Drops the entries that later writes have replaced. */
 export function stillCurrent(write: readonly Entry[], replica: Replica | undefined): Entry[] {
-  return write.filter(({ key, sequence }) => replica?.get(key)?.sequence === sequence);
+  return write.filter(({ key, sequence }) => replica?.getStored(key)?.sequence === sequence);
 }

@@ -13,6 +13,8 @@
  * Elections and catch-up keep only the newest entry of each key, so they deliver batches with
  * entries missing. The feed never reports a position inside such a range. It waits until the whole
  * range is committed, and watchers scan across it.
+ *
+ * No watcher receives an entry that a committed flush hides; see flushed-keys.ts.
  */
 
 import type { Scheduler } from "#base/scheduling/scheduler.ts";
@@ -29,6 +31,7 @@ import { Recent } from "../entries/indexes/recent.ts";
 import { covers, EVERY_DATABASE } from "../entries/keys/internal-keys.ts";
 import type { Replica } from "../entries/replica.ts";
 import { stillCurrent } from "./bug-effects.ts";
+import { type CommittedFlush, isFlushEntry, toCommittedFlush } from "./flushed-keys.ts";
 import { GroupWatch, type Page, type Scanner, type WatchedFeed } from "./group-watch.ts";
 import { formatToken } from "./token.ts";
 import type { UnreadEvents } from "./unread-events.ts";
@@ -51,6 +54,7 @@ export interface FeedSource {
 export class Feed implements WatchedFeed {
   /** Live watchers have received everything up to this sequence number. */
   position = 0;
+  flush: CommittedFlush | undefined;
   readonly unread = new Set<UnreadEvents>();
   readonly #source: FeedSource;
   readonly #scheduler: Scheduler;
@@ -130,6 +134,7 @@ export class Feed implements WatchedFeed {
     if (!this.#started && committed >= this.#knownFrom) {
       this.#started = true;
       this.#moveTo(committed);
+      this.flush = toCommittedFlush(this.#storedAt(FLUSH_KEY, committed));
       this.#watches.each((watch) => watch.wake());
     } else if (this.#started && committed > this.position) {
       this.#notifyUpTo(committed);
@@ -140,23 +145,30 @@ export class Feed implements WatchedFeed {
     }
   }
 
-  committedAt(key: string, sequence = this.position): Entry | undefined {
-    const current = this.#source.replica.get(key);
+  committedAt(key: string): Entry | undefined {
+    const entry = this.#storedAt(key, this.position);
+    return this.flush?.marks.hides(entry) ? undefined : entry;
+  }
+
+  get replaced(): readonly Entry[] {
+    return this.#recent.changedSince(this.position);
+  }
+
+  #storedAt(key: string, sequence: number): Entry | undefined {
+    const current = this.#source.replica.getStored(key);
     const isUnchanged = current !== undefined && current.sequence <= sequence;
     return isUnchanged ? current : this.#recent.at(key, sequence, current);
   }
 
   /** Returns the next page for a watcher at this position, or undefined if it must wait. */
   scan(position: number, scanner: Scanner): Page | undefined {
-    const { prefix, dropped } = scanner;
+    const { prefix, dropped, flushed } = scanner;
     const replica = this.#replica;
     if (replica === undefined || !this.started) {
       return undefined;
     }
     const upTo = this.position;
-    // A backup ends when it is live, and must not have a part of a flush.
-    const awaitsSweep = dropped !== undefined && this.committedAt(FLUSH_KEY)?.value !== undefined;
-    if (position > upTo || (position === upTo && awaitsSweep)) {
+    if (position > upTo) {
       this.#awaited = true;
       return undefined;
     }
@@ -164,14 +176,15 @@ export class Feed implements WatchedFeed {
     if (page === undefined) return undefined;
     const { end } = page;
     // Entries that an uncommitted write has replaced exist only in `#recent`.
-    const replaced = this.#recent.changedSince(upTo).filter(page.covers);
+    const replaced = this.replaced.filter(page.covers);
     const removed =
       dropped?.take(upTo) ?? (position === 0 ? [] : replica.removals.keys.between(position, end));
     const isShown = this.#visibility();
     const entries = [...page.entries, ...replaced, ...removed]
-      .filter(({ key }) => isShown(prefix, key))
+      .filter((entry) => isShown(prefix, entry.key) && !this.flush?.marks.hides(entry))
+      .filter((entry) => !flushed.isKnown(entry))
       .sort((one, other) => one.sequence - other.sequence);
-    return { entries, position: end, live: end === upTo && !awaitsSweep };
+    return { entries, position: end, live: end === upTo && !flushed.areOwed };
   }
 
   droppedAfter(position: number): Entry[] | undefined {
@@ -183,7 +196,7 @@ export class Feed implements WatchedFeed {
 
   /**
    * Returns a test of whether a prefix covers a key, which is valid until the next write. A backup
-   * also gets members, unless the removal of their collection is committed, but no chunks.
+   * also gets members, unless the removal or flush of their collection is committed, but no chunks.
    */
   #visibility(): (prefix: string, key: string) => boolean {
     let replacedIds: ReadonlySet<string> | undefined;
@@ -191,11 +204,11 @@ export class Feed implements WatchedFeed {
       if (prefix !== EVERY_DATABASE || !isMemberKey(key)) return covers(prefix, key);
       if (isChunkKey(key)) return false;
       const id = idOfMember(key);
-      if (this.#source.replica.collections.isOwned(id)) return true;
+      const marks = this.flush?.marks;
+      if (this.#source.replica.hasVisibleOwner(id, marks)) return true;
       replacedIds ??= new Set(
-        this.#recent
-          .changedSince(this.position)
-          .filter(({ type }) => isCollection(type))
+        this.replaced
+          .filter((entry) => isCollection(entry.type) && !marks?.hides(entry))
           .map(({ value = "" }) => parseMetadata(value).id),
       );
       return replacedIds.has(id);
@@ -244,7 +257,7 @@ export class Feed implements WatchedFeed {
 
   #moveTo(committed: number): void {
     for (const unread of this.unread) {
-      for (const entry of this.#recent.changedSince(this.position)) unread.keep(entry);
+      for (const entry of this.replaced) unread.keep(entry);
     }
     this.position = committed;
     this.#recent.raise(committed);
@@ -262,14 +275,33 @@ export class Feed implements WatchedFeed {
         this.turn();
         return;
       }
+      if (this.#isSweep(write)) {
+        this.flush?.swept.add(sequence);
+        continue;
+      }
+      const mark = write.find(isFlushEntry);
+      if (mark !== undefined) {
+        this.flush = toCommittedFlush(mark);
+        this.#watches.each((watch) => watch.noteFlush());
+      }
       if (INJECTED_BUG === "watch-overtaken") write = stillCurrent(write, this.#replica);
       this.#watches.notify(write, isShown, (entries) => {
-        const chunks = { get: (key: string) => this.committedAt(key, sequence) };
+        const chunks = { get: (key: string) => this.#storedAt(key, sequence) };
         const whole = entries.map((entry) => withChunksJoined(entry, chunks));
         return { type: "changes", token: this.token(sequence), entries: this.read(whole) };
       });
     }
     this.#moveTo(committed);
+  }
+
+  /** Whether the write only deletes hidden keys, which no live watcher has. */
+  #isSweep(write: readonly Entry[]): boolean {
+    const marks = this.flush?.marks;
+    if (marks === undefined) return false;
+    return write.every(
+      ({ key, value, sequence }) =>
+        value === undefined && marks.hides(this.#recent.at(key, sequence - 1, undefined)),
+    );
   }
 }
 

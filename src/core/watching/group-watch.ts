@@ -19,6 +19,7 @@ import type { Replica } from "../entries/replica.ts";
 import type { ScannedPage, VersionScan } from "../entries/version-scan.ts";
 import { DroppedDeletes } from "./dropped-deletes.ts";
 import { EventWaiter } from "./event-waiter.ts";
+import { FlushedKeys, type FlushSource } from "./flushed-keys.ts";
 import { ScanPace } from "./scan-pace.ts";
 import { BEGUN, readToken, shorten } from "./token.ts";
 import { hasChunks, UnreadEvents } from "./unread-events.ts";
@@ -44,9 +45,9 @@ export interface Page {
   readonly live: boolean;
 }
 
-export type Scanner = Pick<GroupWatch, "prefix" | "dropped" | "readPage">;
+export type Scanner = Pick<GroupWatch, "prefix" | "dropped" | "flushed" | "readPage">;
 
-export interface WatchedFeed {
+export interface WatchedFeed extends FlushSource {
   /** Live watchers have received everything up to this sequence number. */
   readonly position: number;
   /** Whether the feed knows the committed state, so that watchers may scan. */
@@ -79,6 +80,7 @@ export class GroupWatch implements Watch {
   readonly requireLeader: boolean;
   /** Set for a backup. */
   readonly dropped: DroppedDeletes | undefined;
+  readonly flushed: FlushedKeys;
   readonly #waiter = new EventWaiter<WatchEvent>();
   /** Called when more events may be available, or when the watch has closed. */
   onWake = this.#waiter.wake;
@@ -113,7 +115,7 @@ export class GroupWatch implements Watch {
   /** Set while the scan is inside a batch, just above `#position`. */
   #inBatch: VersionScan | undefined;
   #pages = 0;
-  /** A backup that began with nothing gets only one state of each key up to this position. */
+  /** A watcher that began with nothing gets only one state of each key up to this position. */
   #initialUpTo = 0;
 
   /** Throws `invalid_request` for a malformed token. */
@@ -134,6 +136,10 @@ export class GroupWatch implements Watch {
     this.#pace = new ScanPace(scheduler, this.dropped !== undefined, options.isUrgent === true);
     this.#position = isKnown ? asked.sequence : 0;
     this.#whole = isKnown;
+    this.flushed = new FlushedKeys(feed, prefix, exact);
+    // A position from release 0.9 may be past a flush whose keys the client still has. An urgent
+    // watch only continues one that has caught up.
+    if (options.isUrgent) this.flushed.know(this.#position);
     this.#owesGap = asked !== undefined;
     this.requireLeader = requireLeader;
     if (asked !== undefined && !isKnown) {
@@ -220,12 +226,16 @@ export class GroupWatch implements Watch {
 
   /** Returns undefined if it is not this scan's turn. It is woken then. */
   readPage(replica: Replica, upTo: number): ScannedPage | undefined {
-    const backlog = { replica, position: this.#position, upTo, isWhole: this.#whole };
+    const position = this.#position;
+    const lacksFlush = this.flushed.areOwed;
+    const backlog = { replica, position, upTo, isWhole: this.#whole, lacksFlush };
     return this.#pace.run(backlog, this.wake, (quota) => {
-      const scan = this.#inBatch ?? replica.scan();
-      const page = scan.next(this.#position, upTo, quota);
-      this.#inBatch = scan.isInsideBatch ? scan : undefined;
       this.#pages += 1;
+      const deletes = this.flushed.nextDeletes(replica);
+      if (deletes !== undefined) return { entries: deletes, end: position, covers: () => false };
+      const scan = this.#inBatch ?? replica.scan();
+      const page = scan.next(position, upTo, quota);
+      this.#inBatch = scan.isInsideBatch ? scan : undefined;
       return page;
     });
   }
@@ -236,7 +246,13 @@ export class GroupWatch implements Watch {
   }
 
   noteDropped(tombstone: Entry): void {
-    if (tombstone.sequence > this.#position) this.dropped?.add(tombstone);
+    const isNeeded = tombstone.sequence > this.#position && !this.flushed.isKnown(tombstone);
+    if (isNeeded) this.dropped?.add(tombstone);
+  }
+
+  /** Called when a flush is committed. The scan sends its deletes. */
+  noteFlush(): void {
+    if (this.#live && this.flushed.areOwed) this.#leaveLive();
   }
 
   /** Switches back to scanning, because the feed was interrupted. */
@@ -261,6 +277,8 @@ export class GroupWatch implements Watch {
       this.#waiting = [];
       this.#waitingSize = NOTHING;
     }
+    // The changes that are discarded may include the deletes of a flush.
+    if (this.#gatheredFrom !== undefined) this.flushed.know(0);
     this.#position = this.#gatheredFrom ?? this.#position;
     this.#gather(undefined);
     if (this.#historyId !== this.#feed.historyId) {
@@ -300,7 +318,8 @@ export class GroupWatch implements Watch {
     const isFirst = this.#position === 0 && this.#inBatch === undefined;
     if (isFirst) {
       this.#begunAt = Math.max(feed.forgotten, feed.position);
-      if (this.dropped !== undefined) this.#initialUpTo = feed.position;
+      this.#initialUpTo = feed.position;
+      this.flushed.know(feed.position);
     }
     const page = feed.scan(this.#position, this);
     if (page === undefined) {
@@ -309,7 +328,9 @@ export class GroupWatch implements Watch {
     const { position } = page;
     const token = position === 0 && !page.live ? BEGUN : feed.token(position);
     // A client that starts from nothing does not need deletions.
-    const living = isFirst ? page.entries.filter(({ value }) => value !== undefined) : page.entries;
+    const living = page.entries.filter(
+      ({ value, sequence }) => value !== undefined || sequence > this.#initialUpTo,
+    );
     // A backup needs a complete state only at its end.
     if (this.#whole && this.dropped === undefined) {
       return this.#gatherPage({ ...page, entries: living }, token);
@@ -371,6 +392,7 @@ export class GroupWatch implements Watch {
     const feed = this.#feed;
     this.#fromNow = false;
     this.#position = feed.position;
+    this.flushed.know(feed.position);
     const current = this.#exact ? feed.committedAt(this.prefix) : undefined;
     return this.#caughtUp(feed.token(feed.position), current === undefined ? [] : [[current]]);
   }
@@ -393,7 +415,7 @@ export class GroupWatch implements Watch {
   #read(entries: readonly Entry[]): ReadEntry[] {
     const read = this.#feed.read(entries);
     const upTo = this.#initialUpTo;
-    if (upTo === 0) return read;
+    if (upTo === 0 || this.dropped === undefined) return read;
     return read.map((one, at) => ((entries[at] as Entry).sequence <= upTo ? asInitial(one) : one));
   }
 

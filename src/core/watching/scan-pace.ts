@@ -15,6 +15,8 @@ export interface Backlog {
   readonly upTo: number;
   /** Whether the watcher has had a complete state. */
   readonly isWhole: boolean;
+  /** Whether it lacks the deletes of a flush, which have no position. */
+  readonly lacksFlush: boolean;
 }
 
 export class ScanPace {
@@ -38,7 +40,7 @@ export class ScanPace {
    * turn, returns undefined, and calls `retry` later.
    */
   run<T>(backlog: Backlog, retry: () => void, read: (quota: number) => T): T | undefined {
-    if (backlog.position === backlog.upTo) return read(0);
+    if (backlog.position === backlog.upTo && !backlog.lacksFlush) return read(0);
     if (backlog.position >= (this.#round?.end ?? 0)) this.#beginRound(backlog);
     const scheduler = this.#scheduler;
     const mustGain = this.#isBackup && this.#isChasing;

@@ -12,7 +12,6 @@ import {
 import { parseMetadata, TTL_MARK } from "#core/entries/collections/metadata.ts";
 import type { FlushMarks } from "#core/entries/flush-marks.ts";
 import type { Entry } from "#core/entries/formats/entry.ts";
-import { weightOf } from "#core/entries/formats/packed-entry.ts";
 import { hasMetadata } from "#core/entries/formats/value.ts";
 import { isInternal, isLibraryKey } from "#core/entries/keys/internal-keys.ts";
 import { Replica } from "#core/entries/replica.ts";
@@ -38,7 +37,7 @@ export class Snapshot implements Disposable {
   readonly #originMs: number;
   /** They wait here, because no store may be used while another is in the middle of a write. */
   #replaced: Entry[] = [];
-  #replacedBytes = 0;
+  #room: Replica["saveRoom"];
   /** The record that the walk has reached. */
   #number = 0;
   /** The ID of the collection that is being yielded, and of the large ones that are done. */
@@ -56,16 +55,27 @@ export class Snapshot implements Disposable {
         if (how === "add" || !this.#belongs(entry)) return;
         if (!isMemberKey(entry.key) && number <= this.#number) return;
         this.#replaced.push(entry);
-        this.#replacedBytes += weightOf(entry);
       },
     });
   }
 
+  /** Don't read this during a write. */
   get keptBytes(): number {
-    return this.#kept.bytes + this.#replacedBytes;
+    // The members that the cleanup deletes are often not needed.
+    this.#keepReplaced();
+    return this.#kept.bytes;
+  }
+
+  /**
+   * Makes the sweep and the cleanup wait while more than this is kept, until all records are read.
+   * Only one snapshot may do so, and only if no client decides how fast it is read.
+   */
+  holdReclaimingAbove(bytes: number): void {
+    this.#live.saveRoom = this.#room = () => bytes - this.keptBytes;
   }
 
   [Symbol.dispose](): void {
+    this.#releaseReclaiming();
     this.#listening.end();
   }
 
@@ -85,6 +95,11 @@ export class Snapshot implements Disposable {
       yield* this.#recordsOf(entry);
       yield;
     }
+    this.#releaseReclaiming();
+  }
+
+  #releaseReclaiming(): void {
+    if (this.#live.saveRoom === this.#room) this.#live.saveRoom = undefined;
   }
 
   #belongs(entry: Entry): boolean {
@@ -147,7 +162,7 @@ export class Snapshot implements Disposable {
   #keepReplaced(): void {
     const replaced = this.#replaced;
     if (replaced.length === 0) return;
-    [this.#replaced, this.#replacedBytes] = [[], 0];
+    this.#replaced = [];
     for (const entry of replaced) if (!isMemberKey(entry.key)) this.#kept.replace(entry);
     const isNeeded = (id: string) =>
       !this.#doneIds.has(id) &&

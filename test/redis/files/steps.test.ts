@@ -9,6 +9,7 @@ import type { TimeSlice } from "#base/scheduling/time-slice.ts";
 import { Journal } from "#core/replication/resources/journal.ts";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 import { findAppendOnly } from "#server/redis-aof/find.ts";
+import { Snapshot } from "#server/redis-files/snapshot.ts";
 import { disk } from "#server/redis-server/files/disk.ts";
 import { LoadBatch } from "#server/redis-server/files/load-batch.ts";
 import { readRdbFile } from "../../support/data/rdb-files.ts";
@@ -247,6 +248,41 @@ test("a full cache saves the keys that it evicts during the save, and loads them
   await node.stop();
   await using loaded = await start(copy, flags);
   expect(Bun.deepEquals(await dumpServer(loaded.port), dump)).toBeTrue();
+});
+
+test.each([
+  ["a flush", (at: number) => ["SET", `${at}`], "FLUSHDB"],
+  ["a deleted hash", (at: number) => ["HSET", "hash", `${at}`], "DEL hash"],
+])("the memory of %s is freed only as far as a save can keep it", async (_, wordsOf, deletion) => {
+  const directory = newDirectory();
+  await using node = launch(directory, ["--save", ""], { KVNODE_MAX_MEMORY: "160MiB" });
+  await node.ready;
+  const value = "x".repeat(64 * 1024);
+  for (let from = 0; from < 224; from += 32) {
+    const commands = Array.from({ length: 32 }, (_, at) => [...wordsOf(from + at), value]);
+    await runCommands(node.port, commands);
+  }
+  const { create } = disk;
+  const resumed = Promise.withResolvers<void>();
+  spyOn(disk, "create").mockImplementation((path) => resumed.promise.then(() => create(path)));
+  const snapshots = spyOn(Snapshot.prototype, "holdReclaimingAbove").mock.contexts as Snapshot[];
+  const hasInfo = async (line: string) => `${await node.ask("INFO")}`.includes(line);
+  const usedBytes = async () => Number(/used_memory:(\d+)/.exec(`${await node.ask("INFO")}`)?.[1]);
+  await node.ask("BGSAVE");
+  await node.ask(deletion);
+  // By the time this key is deleted, the other background work has had its turns too.
+  await node.ask("SET brief 1 PX 600");
+  await waitUntil(() => hasInfo("expired_keys:1"));
+  const keptBytes = snapshots[0]?.keptBytes;
+  resumed.resolve();
+  // Of the 14 MiB, reclaiming takes 1/32 of the limit and the rest of a portion.
+  expect(keptBytes).toBeWithin(5 * 2 ** 20, 9 * 2 ** 20);
+  await waitUntil(() => hasInfo("rdb_bgsave_in_progress:0"));
+  expect(await node.ask("INFO persistence")).toContain("rdb_last_bgsave_status:ok");
+  const { records } = readRdbFile(join(directory, "dump.rdb"));
+  const sizes = records.map((record) => (record.kind === "members" ? record.members.length : 1));
+  expect(sizes.reduce((sum, size) => sum + size)).toBe(224);
+  await waitUntil(async () => (await usedBytes()) < 2 ** 20);
 });
 
 test("a full node names the limit as its configuration does", async () => {

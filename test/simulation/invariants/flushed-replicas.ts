@@ -12,7 +12,7 @@ import type { Replica } from "#core/entries/replica.ts";
  */
 export function faultOf(replica: Replica, database: number, answered: Version | undefined) {
   const range = { prefix: storedKey(database, ""), after: null, values: false };
-  const shown = [...replica.walk(range)].filter((entry) => !replica.flushMarks?.hides(entry));
+  const shown = [...replica.walk(range)].filter(({ value }) => value !== undefined);
   const { keys } = replica.databaseStats(database, () => 0);
   if (keys !== shown.length)
     return `counts ${keys} keys of a flushed database, not ${shown.length}`;

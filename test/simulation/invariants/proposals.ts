@@ -94,7 +94,7 @@ export class Proposals {
   /** For a batch that no client has requested. */
   #checkRemovals(leader: Proposer, writes: readonly Write[]): void {
     for (const { key } of writes.filter(({ key }) => !isInternal(key))) {
-      const why = this.#whyKept(leader, leader.replica.get(key));
+      const why = this.#whyKept(leader, leader.replica.getStored(key));
       if (why !== undefined) this.#broken("evicted", `${key} is removed although ${why}`, key);
     }
   }

@@ -188,7 +188,7 @@ export class World extends SimulatedWorld<Member> {
       epoch,
       replica,
       read: (key) => readShown(service, key),
-      holds: (key) => replica.outline(key),
+      holds: (key) => replica.outlineStored(key),
     });
     this.collections.loss.noteWarnings(process, node.group, 0);
     this.collections.look(process.name, node.group);

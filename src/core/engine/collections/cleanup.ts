@@ -164,17 +164,22 @@ export class Cleanup {
 
   /** Returns how many members it has deleted. An ID without members counts as one. */
   #deleteMembers(limit: number): number {
-    const { collections } = this.#leader.replica;
+    const { collections, reclaimBytesMax } = this.#leader.replica;
     // An ID may have been found twice, and a batch must not have a key twice.
     const keys = new Set<string>();
     let handled = 0;
-    for (let next = this.#orphans[0]; handled < limit && this.#isSettled(next); ) {
+    let bytes = 0;
+    const hasRoom = () => handled < limit && bytes <= reclaimBytesMax;
+    for (let next = this.#orphans[0]; hasRoom() && this.#isSettled(next); ) {
       const prefix = prefixOf(next.id);
       const [start, end] = [collections.rank(prefix), collections.rank(prefix + AFTER_ALL)];
-      const upTo = Math.min(end, start + limit - handled);
-      for (let rank = start; rank < upTo; rank++) keys.add(collections.keyAt(rank));
-      handled += Math.max(1, upTo - start);
-      if (upTo === end) this.#orphans.shift();
+      let rank = start;
+      for (; rank < end && hasRoom(); rank++, handled++) {
+        keys.add(collections.keyAt(rank));
+        bytes += collections.bytesAt(rank);
+      }
+      if (start === end) handled += 1;
+      if (rank === end) this.#orphans.shift();
       next = this.#orphans[0];
     }
     const tombstones = Array.from(keys, (key): Write => ({ key, value: undefined }));

@@ -12,12 +12,23 @@ export class OrderedKeys extends PendingOrder<string> {
     this.#ranks = ranks;
   }
 
-  /** Yields the keys from rank `start` to below `end`, until the next change. */
+  /**
+   * Yields the keys from rank `start` to below `end`, until the next change. Keys that a flush
+   * hides have a rank too, but are left out.
+   */
   *slice(start: number, end = this.size): Generator<string> {
-    for (let rank = start; rank < end; rank++) {
+    for (let rank = start; rank < end; ) {
       const found = this.find(rank);
-      yield typeof found === "number" ? this.#ranks.keyAt(found) : found;
+      const hidden = typeof found === "number" ? this.#ranks.hiddenFrom(found) : 0;
+      rank = hidden > 0 ? Math.min(rank + hidden, this.unchangedEnd) : rank + 1;
+      if (hidden === 0) yield typeof found === "number" ? this.#ranks.keyAt(found) : found;
     }
+  }
+
+  /** The key with this rank, even if it is hidden. */
+  keyAt(rank: number): string {
+    const found = this.find(rank);
+    return typeof found === "number" ? this.#ranks.keyAt(found) : found;
   }
 
   protected storedRank(key: string): number {

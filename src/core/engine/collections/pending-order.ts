@@ -72,6 +72,11 @@ export abstract class PendingOrder<Item extends object | string> {
     return rank >= from && rank < to ? rank + offset : this.#findRun(rank);
   }
 
+  /** After `find` has returned a number, the rank of the next change, or else the end. */
+  protected get unchangedEnd(): number {
+    return this.#run.to;
+  }
+
   #findRun(rank: number): Item | number {
     const added = this.#added.countWhile((_, at) => this.#rankOfAdded(at) < rank);
     const nextAdded = this.#rankOfAdded(added);

@@ -17,7 +17,8 @@ export function flush(view: View, prefixes: readonly string[], keysMax: number):
   return true;
 }
 
-function fitsRequest({ listing, work }: View, prefixes: readonly string[], keysMax: number) {
+function fitsRequest(view: View, prefixes: readonly string[], keysMax: number) {
+  const { listing, work } = view;
   const count = prefixes.reduce((sum, prefix) => sum + listing.size(prefix), 0);
   if (count > keysMax || !work.canDelete(count, 0)) return false;
   let [keyBytes, valueBytes] = [0, 0];
@@ -26,5 +27,7 @@ function fitsRequest({ listing, work }: View, prefixes: readonly string[], keysM
     keyBytes += stored.keyBytes;
     valueBytes += stored.valueBytes;
   }
-  return valueBytes <= FLUSHED_BYTES_MAX && work.canDelete(count, keyBytes);
+  // Unlike one batch, a sweep can wait for a save that would have to keep the values.
+  const bytesMax = Math.min(FLUSHED_BYTES_MAX, Math.max(0, view.reclaimBytesMax));
+  return valueBytes <= bytesMax && work.canDelete(count, keyBytes);
 }

@@ -101,6 +101,7 @@ export class FlushSweep {
     const leader = this.#leader;
     if (this.#mark === undefined || this.isMarkUncommitted) return 0;
     if (this.#ranges.length > 0) {
+      if (leader.replica.reclaimBytesMax < 0) return 0;
       const tombstones = this.#nextTombstones(limit);
       if (tombstones.length > 0) leader.propose(tombstones, undefined);
       this.#waiters.written(tombstones);
@@ -140,8 +141,8 @@ export class FlushSweep {
     const tombstones: Write[] = [];
     let [passed, bytes] = [0, 0];
     for (let range = this.#ranges.pop(); range !== undefined; range = this.#ranges.pop()) {
-      for (const entry of replica.walk({ ...range, values: false })) {
-        const { key, valueBytes = 0 } = entry;
+      for (const entry of replica.walkStored({ ...range, values: false })) {
+        const { key, value = "", valueBytes = value.length } = entry;
         if (flushMarks?.hides(entry)) {
           tombstones.push({ key, value: undefined });
           bytes += key.length + valueBytes;

@@ -38,4 +38,7 @@ export interface Outline extends Write {
 }
 
 /** An entry from a walk in key order. */
-export interface WalkedEntry extends Entry, Outline {}
+export interface WalkedEntry extends Entry, Outline {
+  /** Set if it is the last of this many hidden keys that the walk has passed at once. */
+  readonly passed?: number;
+}

@@ -7,7 +7,7 @@ import { type Entry, versionOf, type WalkedEntry } from "./entry.ts";
 import { isCollection, type Value } from "./value.ts";
 import type { Version } from "./version.ts";
 
-export interface ReadEntry extends Value, Version {
+export interface ReadEntry extends Value, Version, Pick<WalkedEntry, "passed"> {
   readonly key: string;
   /** The remaining TTL in milliseconds. Absent if the key does not expire. */
   readonly ttlMs?: number | undefined;

@@ -29,13 +29,15 @@ export function planRepair(replica: Replica, watermark: number): Repair {
   const keys: string[] = [];
   const writes: Write[] = [];
   for (const [id, names] of replica.collections.keysOf(changed)) {
-    const owners = names.map((key) => replica.get(key) as Entry).sort(compareVersions);
+    const owners = names.map((key) => replica.getStored(key) as Entry).sort(compareVersions);
     const owner = owners.pop() as Entry;
     // Only a rename gives an ID to a second key, and it removes the first.
     for (const { key } of owners) {
       keys.push(key);
       writes.push({ key, value: undefined });
     }
+    // A new version would bring a flushed key back.
+    if (replica.isHidden(owner.key)) continue;
     const draft: RepairDraft = { replica, owner, prefix: prefixOf(id), writes: new Map() };
     const metadata = repaired(draft, parseMetadata(owner.value as string));
     const value = metadata && formatMetadata(metadata);

@@ -141,6 +141,11 @@ export class CollectionIndex {
     return this.#records.key(this.#members.ordered().at(rank));
   }
 
+  /** The size of that member's key and value. */
+  bytesAt(rank: number): number {
+    return this.#records.dataBytes(this.#members.ordered().at(rank));
+  }
+
   /** The keys of all members but those of sorted sets, from this one on, until the next write. */
   *unscoredKeysFrom(first: string): Generator<string> {
     for (let rank = this.rank(first); rank < this.members; rank++) {

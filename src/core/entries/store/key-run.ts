@@ -4,6 +4,7 @@
  */
 
 import { countWhile } from "#base/arrays.ts";
+import type { FlushMarks } from "../flush-marks.ts";
 import { isInternal } from "../keys/internal-keys.ts";
 import { KeyProbe } from "./key-probe.ts";
 import type { Records } from "./records.ts";
@@ -33,21 +34,25 @@ export interface KeyRunOptions {
   readonly prefix: string;
   /** Keys that expire up to this time do not count. */
   readonly nowMs: number;
+  /** Neither do those that these hide. */
+  readonly marks: FlushMarks | undefined;
 }
 
 export class KeyRun {
   readonly #records: Records;
   readonly #numbers: Int32Array;
   readonly #nowMs: number;
+  readonly #marks: FlushMarks | undefined;
 
-  constructor(records: Records, { numbers, prefix, nowMs }: KeyRunOptions) {
+  constructor(records: Records, { numbers, prefix, nowMs, marks }: KeyRunOptions) {
     this.#records = records;
     this.#nowMs = nowMs;
+    this.#marks = marks;
     probe.set(prefix);
     this.#numbers = takeWhile(numbers, (number) => records.startsWith(number, probe));
   }
 
-  /** The key at this position, if the run is that long. It may be expired or internal. */
+  /** The key at this position, if the run is that long. It may be expired, hidden or internal. */
   keyAt(index: number): string | undefined {
     const number = this.#numbers[index];
     return number === undefined ? undefined : this.#records.key(number);
@@ -80,6 +85,7 @@ export class KeyRun {
   #isLive(number: number): boolean {
     const records = this.#records;
     if (records.mayBeInternal(number) && isInternal(records.key(number))) return false;
+    if (this.#marks?.hidingRecord(records, number) !== undefined) return false;
     return (records.expiresAtMs(number) ?? Number.POSITIVE_INFINITY) > this.#nowMs;
   }
 }

@@ -30,6 +30,7 @@ import {
 } from "../formats/body.ts";
 import type { Entry, WalkedEntry } from "../formats/entry.ts";
 import { bodyLengthOf, PackedEntry, writeBodyOf } from "../formats/packed-entry.ts";
+import type { Version } from "../formats/version.ts";
 import { INTERNAL_PREFIX } from "../keys/internal-keys.ts";
 import { WORD_BASE, WORD_BYTES } from "./bulk-sort.ts";
 import type { KeyProbe } from "./key-probe.ts";
@@ -62,6 +63,12 @@ export class Records {
 
   epoch(number: number): number {
     return this.#locate(number).doubles[(this.#offset >> 3) + 2] as number;
+  }
+
+  /** The version that clients see. */
+  clientVersion(number: number): Version {
+    const stored = clientVersionAt(this.#locate(number).bytes, this.#bodyStart);
+    return stored ?? { epoch: this.epoch(number), sequence: this.sequence(number) };
   }
 
   isTombstone(number: number): boolean {

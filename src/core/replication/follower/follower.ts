@@ -568,7 +568,7 @@ export class Follower {
       incoming.stageIn(this.bulk.mediumFor(bytes), bytes, this.#changes);
       return;
     }
-    const lookup = (key: string) => incoming.replica.get(key);
+    const lookup = (key: string) => incoming.replica.getStored(key);
     if (this.loading || !this.mayChangeOver(incoming instanceof Snapshot ? undefined : lookup)) {
       return;
     }

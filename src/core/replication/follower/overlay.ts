@@ -136,7 +136,7 @@ export class Overlay implements ReceivingState {
 
   /** Turns `base` into the leader's state and returns the changes. */
   layOver(base: Replica): { forgotten: string[]; entries: Entry[] } {
-    const forgotten = [...this.#absent].filter((key) => this.replica.get(key) === undefined);
+    const forgotten = [...this.#absent].filter((key) => this.replica.getStored(key) === undefined);
     if (INJECTED_BUG === "merge-all") forgotten.length = 0;
     for (const key of forgotten) {
       base.forget(key);

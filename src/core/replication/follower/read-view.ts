@@ -7,6 +7,7 @@
  * costs nothing, because its sequence number shows that it is new. Listings follow the replica's
  * keys and those that were deleted since.
  */
+import { FLUSH_KEY, FlushMarks, masked } from "../../entries/flush-marks.ts";
 import type { Entry } from "../../entries/formats/entry.ts";
 import { isTombstone } from "../../entries/formats/packed-entry.ts";
 import { compareVersions } from "../../entries/formats/version.ts";
@@ -71,7 +72,7 @@ export class ReadView implements Shown {
 
   /** Makes a manually inserted entry visible immediately. */
   putManually(entry: Entry): void {
-    const shown = this.get(entry.key);
+    const shown = this.#stored(entry.key);
     if (shown === undefined || compareVersions(entry, shown) > 0) {
       this.#replaced.put(entry, this.#replaced.findFor(entry));
       this.#keepListed(entry);
@@ -79,13 +80,28 @@ export class ReadView implements Shown {
   }
 
   get(key: string): Entry | undefined {
-    const entry = this.#old(this.#replica.get(key) ?? absent(key));
-    return entry.epoch === 0 && entry.value === undefined ? undefined : entry;
+    const entry = this.#stored(key);
+    return this.#flushMarks?.hides(entry) ? undefined : entry;
   }
 
   *walk(range: KeyRange): Generator<Entry> {
+    const marks = this.#flushMarks;
+    for (const entry of this.#walkStored(range)) yield marks?.hides(entry) ? masked(entry) : entry;
+  }
+
+  /** Those of the view. The replica may have a later flush, or only a part of a sweep. */
+  get #flushMarks(): FlushMarks | undefined {
+    return FlushMarks.of(this.#stored(FLUSH_KEY));
+  }
+
+  #stored(key: string): Entry | undefined {
+    const entry = this.#old(this.#replica.getStored(key) ?? absent(key));
+    return entry.epoch === 0 && entry.value === undefined ? undefined : entry;
+  }
+
+  *#walkStored(range: KeyRange): Generator<Entry> {
     let { after } = range;
-    for (const entry of this.#replica.walk(range)) {
+    for (const entry of this.#replica.walkStored(range)) {
       // It seeks for each key, because more may be deleted between two steps.
       if (this.#deleted.size > 0) yield* this.#deletedIn({ ...range, after }, entry.key);
       yield this.#old(entry, range.values);

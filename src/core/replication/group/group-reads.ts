@@ -4,9 +4,7 @@ import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
 import type { ReadSource } from "../../contracts/interfaces/proposer.ts";
 import type { Rescue } from "../../contracts/interfaces/service.ts";
 import { walkForBackup } from "../../entries/backup-walk.ts";
-import { FLUSH_KEY, FlushMarks } from "../../entries/flush-marks.ts";
 import { type BodyBytes, expiryAt } from "../../entries/formats/body.ts";
-import type { Entry } from "../../entries/formats/entry.ts";
 import { type ReadEntry, readAll, readAt, readEntry } from "../../entries/formats/reading.ts";
 import type { DatabaseStats } from "../../entries/indexes/database-counts.ts";
 import type { KeyRange } from "../../entries/key-walk.ts";
@@ -40,22 +38,17 @@ export class GroupReads {
     return this.#state.leader === undefined && (loading || view.showsPartlyApplied);
   }
 
-  get #flushMarks(): FlushMarks | undefined {
-    const { shown, replica } = this.#state;
-    return shown === replica ? replica.flushMarks : FlushMarks.of(shown.get(FLUSH_KEY));
-  }
-
   /** Reads this replica. Throws if the key is INCOMPLETE, or may have expired in a downtime. */
   read(key: string): ReadEntry | undefined {
     const entry = this.#state.shown.get(key);
-    if (this.#flushMarks?.hides(entry)) return undefined;
+    if (entry === undefined) return undefined;
     this.cache?.read(key);
     const read = readAt(entry, this.#hiddenUpToMs);
-    if (read === undefined && entry?.expiresAtMs !== undefined) {
+    if (read === undefined && entry.expiresAtMs !== undefined) {
       this.#state.clock.checkExpiry(entry.expiresAtMs);
     }
     return read?.type === "chunks"
-      ? readAt(wholeEntry(entry as Entry, this.#state), this.#hiddenUpToMs)
+      ? readAt(wholeEntry(entry, this.#state), this.#hiddenUpToMs)
       : read;
   }
 
@@ -65,7 +58,6 @@ export class GroupReads {
 
   /** Like `read`, without decoding the entry. If it returns undefined, call `read` instead. */
   peek(key: string): BodyBytes | undefined {
-    if (this.#flushMarks !== undefined) return undefined;
     const body = this.#state.shown.peek?.(key);
     if (body !== undefined) this.cache?.read(key);
     const expiresAtMs = body && expiryAt(body.bytes, body.bodyStart);
@@ -93,7 +85,7 @@ export class GroupReads {
 
   /** Yields this replica's keys in order. Deleted and expired ones have no value. */
   walk(range: KeyRange): Iterable<ReadEntry> {
-    return readAll(this.#unflushed(wholeEntries(range, this.#state)), this.#hiddenUpToMs);
+    return readAll(wholeEntries(range, this.#state), this.#hiddenUpToMs);
   }
 
   /** The next `count` entries of a range, for adding up their sizes. */
@@ -104,9 +96,7 @@ export class GroupReads {
   /** Yields this replica's live entries; see KvService.entries. */
   *entries(database = 0): Generator<ReadEntry | undefined> {
     const walk = this.#state.replica.walk({ prefix: storedKey(database, ""), after: null });
-    for (const entry of this.#withWholeStrings(
-      readAll(this.#unflushed(walk), this.#hiddenUpToMs),
-    )) {
+    for (const entry of this.#withWholeStrings(readAll(walk, this.#hiddenUpToMs))) {
       yield entry?.value === undefined ? undefined : entry;
     }
   }
@@ -126,10 +116,6 @@ export class GroupReads {
       isPartial: leader === undefined && kept.partlyApplied === true,
       entries: this.#withWholeStrings(walkForBackup(replica, this.clockMs, wholeUpTo)),
     };
-  }
-
-  #unflushed(entries: Iterable<Entry>): Iterable<Entry> {
-    return this.#flushMarks?.masking(entries) ?? entries;
   }
 
   *#withWholeStrings(entries: Iterable<ReadEntry | undefined>): Generator<ReadEntry | undefined> {

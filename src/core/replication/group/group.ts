@@ -287,7 +287,7 @@ export class Group implements Participant {
     if (memory.full) {
       return Promise.reject(memory.refuse(hello.node));
     }
-    const current = this.replica.get(item.key);
+    const current = this.replica.getStored(item.key);
     const next = current?.epoch === 0 ? current.sequence + 1 : 1;
     const { key, value, version: sequence = next } = item;
     this.follower.core.putManually({ key, value, epoch: 0, sequence });

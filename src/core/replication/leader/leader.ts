@@ -416,7 +416,7 @@ export class Leader<Waiter> {
       if (left <= 0) {
         break;
       }
-      const entry = this.#replica.get(key);
+      const entry = this.#replica.getStored(key);
       if (entry === undefined) {
         absent.push(key);
       } else {

@@ -6,6 +6,7 @@
 
 import { KvError } from "#base/errors.ts";
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
+import { FLUSH_KEY } from "../../entries/flush-marks.ts";
 import { withChunksJoined } from "../../entries/formats/chunks.ts";
 import type { Entry } from "../../entries/formats/entry.ts";
 import { assertRule } from "../assert-rule.ts";
@@ -54,12 +55,14 @@ export class Reads {
   async read(key: string, deadlineMs: number): Promise<Entry | undefined> {
     const { leader, leadership } = this.#parts;
     await this.confirmed(deadlineMs);
-    const stored = leadership.replica.get(key);
-    const entry = stored && withChunksJoined(stored, leadership.replica);
-    if (entry !== undefined && !leader.isCommitted(entry.sequence)) {
-      const waits = this.#commits.getOrInsert(entry.sequence, []);
-      await enlist(waits, deadlineMs);
-      assertRule(leader.isCommitted(entry.sequence), "a linearizable read sees only commits");
+    const { replica } = leadership;
+    const stored = replica.get(key);
+    const entry = stored && withChunksJoined(stored, replica);
+    // A hidden key is absent only once its flush is committed.
+    const sequence = replica.isHidden(key) ? replica.sequenceOf(FLUSH_KEY) : entry?.sequence;
+    if (sequence !== undefined && !leader.isCommitted(sequence)) {
+      await enlist(this.#commits.getOrInsert(sequence, []), deadlineMs);
+      assertRule(leader.isCommitted(sequence), "a linearizable read sees only commits");
     }
     return entry;
   }

@@ -38,7 +38,7 @@ export function toSave(
   if (!isMissing(entry, fork, lookup)) return undefined;
   if (!isMemberKey(entry.key)) return entry;
   const owner = old.replica.collections.ownerOf(idOfMember(entry.key));
-  return owner === undefined ? undefined : old.replica.get(owner);
+  return owner === undefined ? undefined : old.replica.getStored(owner);
 }
 
 /**

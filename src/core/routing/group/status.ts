@@ -36,7 +36,7 @@ export function statusOf(node: Node): NodeStatus {
     ...group.watermarks,
     writeQuorum: group.quorum?.writes ?? null,
     ...lab,
-    keys: group.replica.keys,
+    keys: group.replica.visibleKeys,
     ...group.upkeep,
     followers: followers ?? [],
     blank: group.empty,

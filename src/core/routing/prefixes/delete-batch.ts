@@ -98,8 +98,8 @@ function pickKeys(
       bytes += entry.key.length + (entry.valueBytes ?? 0);
       if (isNew) newKeysLeft -= 1;
     }
-    passed += 1;
-    if (keys.length === BATCH_KEYS_MAX || bytes > BATCH_BYTES_MAX || passed === PASSED_MAX) {
+    passed += entry.passed ?? 1;
+    if (keys.length === BATCH_KEYS_MAX || bytes > BATCH_BYTES_MAX || passed >= PASSED_MAX) {
       return { keys, next: { ...from, after: entry.key, newKeysLeft } };
     }
   }

@@ -7,6 +7,7 @@ import type { Logger } from "#base/logging/log.ts";
 import { clockOriginOf } from "#core/engine/wall-clock.ts";
 import { formatManifest } from "../../redis-aof/manifest.ts";
 import { Snapshot } from "../../redis-files/snapshot.ts";
+import { KEPT_SHARE } from "../../serving/rdb/encode-snapshot.ts";
 import { type FileSettings, persists } from "../file-settings.ts";
 import { COPY_DRAFT, preserve } from "./copies.ts";
 import { disk, namesIn } from "./disk.ts";
@@ -42,6 +43,7 @@ export async function save(parts: SaveParts): Promise<number> {
   signal.throwIfAborted();
   const originMs = clockOriginOf(leader);
   using snapshot = new Snapshot(leader.replica, originMs);
+  snapshot.holdReclaimingAbove(KEPT_SHARE.hurrying * parts.node.memory.limitBytes);
   // A stop drops the uncommitted writes of expiry and other background work. If the label counted
   // them, the next start would take the data directory for an outdated copy.
   const sequence = Math.min(leader.replica.newest, leader.commitWatermark);

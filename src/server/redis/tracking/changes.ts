@@ -68,12 +68,11 @@ export class Changes implements ChangeObserver {
 
   wrote(writes: readonly Write[], client: number | undefined, leader: Proposer): void {
     const { replica } = leader;
-    const { flushMarks } = replica;
     // Release 0.9 may skip a flush, and then needs its keys.
-    const omitsFlushed = (flushMarks || this.#flushed.length > 0) && leader.releases === "current";
+    const isFlushing = replica.hasHiddenKeys || this.#flushed.length > 0;
+    const omitsFlushed = isFlushing && leader.releases === "current";
     const isFlushed = (key: string) =>
-      this.#flushed.some((prefix) => covers(prefix, key)) ||
-      flushMarks?.hides(replica.outline(key));
+      this.#flushed.some((prefix) => covers(prefix, key)) || replica.isHidden(key);
     for (const { key, value } of writes) {
       if (isInternal(key) || (omitsFlushed && value === undefined && isFlushed(key))) continue;
       this.#add(ITEM.changed, client ?? 0, key);

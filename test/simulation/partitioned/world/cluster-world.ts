@@ -202,7 +202,7 @@ export class ClusterWorld extends SimulatedWorld<WorkerMachine> {
           epoch,
           replica,
           read: (key) => (group.follower.core.loading ? "refused" : group.reads.read(key)),
-          holds: (key) => replica.outline(key),
+          holds: (key) => replica.outlineStored(key),
         });
       }
     }

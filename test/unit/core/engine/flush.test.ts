@@ -1,12 +1,16 @@
 /** What each reader sees while a flush mark hides keys, in a group in virtual time. */
 import { afterEach, expect, mock, spyOn, test } from "bun:test";
+import { UNSTOPPABLE } from "#base/scheduling/time-slice.ts";
 import type { Operation } from "#core/contracts/requests/operations.ts";
 import type { Condition } from "#core/contracts/requests/transaction.ts";
+import type { Watch, WatchEvent } from "#core/contracts/requests/watch.ts";
 import { FlushSweep } from "#core/engine/flush/sweep.ts";
 import type { EventSink } from "#core/engine/key-events.ts";
 import type { ReadEntry } from "#core/entries/formats/reading.ts";
 import { formatVersion } from "#core/entries/formats/version.ts";
 import { storedKey } from "#core/entries/keys/databases.ts";
+import { planRepair } from "#core/entries/repair/repair.ts";
+import { ReadView } from "#core/replication/follower/read-view.ts";
 import { limitFor } from "#core/replication/resources/memory.ts";
 import { FLUSH_OPTIONS, isSweeping } from "#server/redis/commands/keys/flush-call.ts";
 import { callBy } from "#server/redis/commands/toolkit/plans.ts";
@@ -63,6 +67,16 @@ async function startGroup(maxMemoryBytes?: number) {
 function restored(entries: Iterable<ReadEntry | undefined>): string[] {
   const last = new Map([...entries].map((entry) => [entry?.key ?? "", entry?.value]));
   return [...last].flatMap(([key, value]) => (value !== undefined && /^\w/.test(key) ? key : []));
+}
+
+function entriesIn(events: readonly WatchEvent[]): ReadEntry[] {
+  return events.flatMap((event) => (event.type === "changes" ? event.entries : []));
+}
+
+async function untilCaughtUp(watch: Watch): Promise<ReadEntry[]> {
+  const events = await watch.next();
+  const rest = events.at(-1)?.type === "caught-up" ? [] : await untilCaughtUp(watch);
+  return [...entriesIn(events), ...rest];
 }
 
 test("a flush that fits one request is one batch, without events", async () => {
@@ -149,20 +163,90 @@ test("a save and a local backup during a sweep have none of the old keys", async
   expect(restored([...firstEntries, ...begun]).sort()).toEqual(["a", "b"]);
 });
 
-test("a backup ends only after the sweep", async () => {
-  const { group, service, ask, flush, sweep } = await startGroup();
+test("a later backup has nothing of the old keys, and does not wait for the sweep", async () => {
+  const { group, service, ask, flush } = await startGroup();
   await flush();
   await ask("SET b 2");
+  await group.untilEqual();
   const { watch } = await group.outcome(service.moment());
-  async function read(): Promise<ReadEntry[]> {
-    const events = await watch.next();
-    const entries = events.flatMap((event) => (event.type === "changes" ? event.entries : []));
-    return events.at(-1)?.type === "caught-up" ? entries : [...entries, ...(await read())];
+  const local = [...(group.follower(0).service.rescue()?.entries ?? [])];
+  for (const entries of [await group.outcome(untilCaughtUp(watch)), local]) {
+    expect(entries.flatMap((entry) => entry?.key ?? []).sort()).toEqual([OTHER_DATABASE, "b"]);
   }
-  const backup = read();
-  await group.clock.advance(1_000);
+});
+
+test("an earlier backup ends with a delete of each old key, without the sweep", async () => {
+  const { group, service, ask, flush } = await startGroup();
+  await ask(["SET", "page", "x".repeat(30_000)]);
+  await ask("SET unread 1");
+  const { watch } = await group.outcome(service.moment());
+  const first = entriesIn(await group.outcome(watch.next()));
+  expect(restored(first)).toContain("a");
+  await flush();
+  await ask("SET b 2");
+  expect(restored([...first, ...(await group.outcome(untilCaughtUp(watch)))])).toEqual(["b"]);
+});
+
+test("unread downloads and watches delay no reclaiming, and keep only what they need", async () => {
+  const { group, service, flush, sweep } = await startGroup();
+  const { replica } = group.leader.node.group;
+  await group.outcome(service.moment());
+  service.watch({ prefix: "", after: undefined });
+  using earlier = new Snapshot(replica, 0);
+  await flush();
+  using later = new Snapshot(replica, 0);
   await sweep();
-  expect(restored(await group.outcome(backup))).toEqual(["b"]);
+  await group.untilHolds(() => replica.collections.members === 0);
+  expect(earlier.keptBytes).toBeGreaterThan(4_000);
+  expect(later.keptBytes).toBeLessThan(1_000);
+  expect([...earlier.records()].filter((record) => record !== undefined)).toHaveLength(4);
+});
+
+test("on any member, watches, usage and the status have none of the old keys", async () => {
+  const { group, ask, flush } = await startGroup();
+  await group.untilEqual();
+  const ofKey = { prefix: "a", exact: true, after: undefined };
+  const earlier = group.members.map(({ service }) => service.watch(ofKey));
+  for (const watch of earlier) await group.outcome(untilCaughtUp(watch));
+  await flush();
+  await ask("SET b 2");
+  await group.clock.advance(1_000);
+  for (const watch of earlier) {
+    const entries = await group.outcome(untilCaughtUp(watch));
+    expect(entries.find(({ key }) => key === "a")).toMatchObject({ value: undefined });
+  }
+  for (const { service } of group.members) {
+    expect(await group.outcome(untilCaughtUp(service.watch(ofKey)))).toEqual([]);
+    const all = service.watch({ prefix: "", after: undefined });
+    expect(await group.outcome(untilCaughtUp(all))).toMatchObject([{ key: "b" }]);
+    const usage = service.usage({ prefix: "", delimiters: [], limit: 9, signal: UNSTOPPABLE });
+    expect((await group.outcome(usage)).keys).toBe(1);
+    expect(service.status().keys).toBe(2);
+  }
+});
+
+test("a follower's view during catch-up has the marks of its own moment", async () => {
+  const { group, flush } = await startGroup();
+  await group.untilEqual();
+  const { replica } = group.follower(0).node.group;
+  const before = new ReadView(replica, replica.newest);
+  await flush();
+  await group.untilEqual();
+  const after = new ReadView(replica, replica.newest);
+  const listed = (view: ReadView) => restored(view.walk({ prefix: "", after: null }));
+  expect(before.get("a")?.value).toBe("1");
+  expect(listed(before)).toEqual(["a", "b", "tag"]);
+  expect(after.get("a")).toBeUndefined();
+  expect(listed(after)).toEqual([]);
+});
+
+test("the repair after a forced election gives no hidden collection a new version", async () => {
+  const { group, flush } = await startGroup();
+  const { replica } = group.leader.node.group;
+  replica.forget(replica.collections.keyAt(0));
+  expect(planRepair(replica, 0).keys).toEqual(["tag"]);
+  await flush();
+  expect(planRepair(replica, 0).keys).toEqual([]);
 });
 
 test("a hidden key has changed for WATCH, and causes no keyspace event", async () => {

@@ -20,7 +20,7 @@ test("a listing shows the stored keys with the request's own writes", async () =
           else if (model.delete(key)) view.delete(key);
           const keys = [...model].filter((one) => covers(prefix, one)).sort(compareKeys);
           expect([...view.listing.from(prefix)]).toEqual(keys);
-          expect([...view.listing.around(prefix, 0.5)].sort(compareKeys)).toEqual(keys);
+          expect([...view.listing.around(prefix, 0.5, Infinity)].sort(compareKeys)).toEqual(keys);
           expect(view.listing.count(prefix)).toBe(keys.length);
         }
       });

@@ -24,7 +24,7 @@ import { listedPrefix } from "./script-listing.ts";
 
 /** How many extra keys a page may have, to make up for those that are left out. */
 const SKIPPED_MAX = 250;
-/** After this many expired keys, the search goes on in time slices. */
+/** After this many expired or flushed keys, the search goes on in another way. */
 const TRIED_MAX = 100;
 
 export const RANDOM_KEY = inGroup("generic", {
@@ -36,19 +36,30 @@ export const RANDOM_KEY = inGroup("generic", {
   },
 });
 
-function pickByRank(session: Session, view: View, prefix: string, tries = Infinity): Reply {
-  const keys = view.listing.around(prefix, Math.random()).take(tries);
-  const key = keys.find((one) => view.listed(one));
-  return key === undefined ? nil(session.protocol) : keyBulk(clientKey(key));
+function pickByRank(view: View, prefix: string): string | undefined {
+  return view.listing.around(prefix, Math.random(), TRIED_MAX).find((key) => view.listed(key));
+}
+
+/** For a script, which can't wait for a descent. */
+function pickAmongFirst(view: View, prefix: string): string | undefined {
+  const listed = view.listing.from(prefix).filter((key) => view.listed(key));
+  const keys = listed.take(TRIED_MAX).toArray();
+  return keys[randomBelow(systemRandom, keys.length)];
+}
+
+function toReply({ protocol }: Session, key: string | undefined): Reply {
+  return key === undefined ? nil(protocol) : keyBulk(clientKey(key));
 }
 
 function evaluate(_: Args, session: Session, view: View): Reply {
   const prefix = storedPrefix(session.database, session.token?.prefix ?? "");
-  return pickByRank(session, view, prefix, TRIED_MAX);
+  return toReply(session, pickByRank(view, prefix));
 }
 
 function pickInScript(_: Args, script: InScript): Reply {
-  return pickByRank(script, script.view, listedPrefix(script));
+  const { view } = script;
+  const prefix = listedPrefix(script);
+  return toReply(script, pickByRank(view, prefix) ?? pickAmongFirst(view, prefix));
 }
 
 /** A local pick is synchronous, so that the replies to a pipeline share one write. */
