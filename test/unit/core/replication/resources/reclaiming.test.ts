@@ -1,6 +1,9 @@
 /** Writes to a group whose memory is full of deleted data, in virtual time. */
 import { afterEach, describe, expect, mock, spyOn, test } from "bun:test";
 import type { Operation } from "#core/contracts/requests/operations.ts";
+import { transactionOf } from "#core/contracts/requests/transaction.ts";
+import { Cleanup } from "#core/engine/collections/cleanup.ts";
+import { REMEMBERED_MS_MIN } from "#core/engine/once/retention.ts";
 import { PacedWrites } from "#core/engine/paced-writes.ts";
 import { storedKey } from "#core/entries/keys/databases.ts";
 import type { NodeSettings } from "#core/replication/options.ts";
@@ -11,6 +14,7 @@ import { createInterpreter } from "#server/redis/interpreter/interpreter.ts";
 import { times } from "../../../../redis/wire.ts";
 import { kvErrorOf } from "../../../../support/checks/kv-error.ts";
 import { MemoryCluster } from "../../../../support/in-process/memory-cluster.ts";
+import { MemoryPartitioned } from "../../../../support/in-process/memory-partitioned.ts";
 import { operationsOf, PENDING, redisServer, stateOf } from "../../engine/redis-leader.ts";
 
 const server = redisServer();
@@ -134,6 +138,51 @@ test("a new leader finds the memory of collections deleted before its start", as
   await pause(2_000);
   await fill(50);
   expect(memory().reclaimableBytes).toBeWithin(100 * UNIT.length, 120 * UNIT.length);
+});
+
+test.each(["none", "lru"] as const)(
+  "with EVICTION=%s, a collection deleted in one partition is room for all",
+  async (eviction) => {
+    const cluster = new MemoryPartitioned({ workers: 3, partitions: 6 });
+    for (const { settings } of cluster.workers) {
+      Object.assign(settings, { maxMemoryBytes: MAX_MEMORY, eviction });
+    }
+    await cluster.start();
+    const { service } = cluster.place("w1");
+    const run = (operation: Operation) =>
+      cluster.outcome(service.execute(transactionOf(operation)));
+    for (const name of MEMBERS) {
+      const members = [{ name, value: UNIT }];
+      await run({ do: "load", key: "old", type: "hash", members, replaces: false, ttlMs: null });
+    }
+    holdReclaiming();
+    await run({ do: "delete", key: "old" });
+    for (const key of times(60, String)) {
+      await run({ do: "put", key, value: UNIT, type: "string" });
+      await cluster.clock.runUntil(() => false, 20);
+    }
+    for (const { worker } of cluster.workers) {
+      expect(worker.node.memory.status).toMatchObject({ full: true, evictedKeys: 0 });
+    }
+  },
+);
+
+test("idempotency records outlast a minute in which deleted data fills the memory", async () => {
+  const { group, ask, pause, fill, fillHash } = await startGroup();
+  const once = { idempotencyKey: "payment", fingerprint: "1" };
+  const request = { ...transactionOf({ do: "put", key: "paid", value: "1" }), once };
+  const pay = () => group.outcome(group.leader.service.execute(request));
+  await pay();
+  await fillHash();
+  await pause(REMEMBERED_MS_MIN);
+  // This holds only the cleanup, because records are deleted by the expiry.
+  spyOn(Cleanup.prototype, "tick").mockImplementation(() => {});
+  spyOn(Cleanup.prototype, "committed").mockImplementation(() => {});
+  await ask("DEL", "old");
+  await fill(30);
+  await pause(2_000);
+  expect(group.leader.node.memory.full).toBeTrue();
+  expect(await pay()).toMatchObject({ replayed: true });
 });
 
 describe("a write that has to wait for reclaiming", () => {
