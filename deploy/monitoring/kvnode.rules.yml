@@ -141,7 +141,7 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: "{{ $labels.instance }} keeps stalling, which delays requests and can cause elections."
-          action: Check the machine for CPU throttling, swapping and a slow disk. The log has the times (`node.stalled`).
+          action: Check the machine for CPU throttling, a lack of memory and a slow disk. The log has the times (`node.stalled`).
       - alert: KvnodeNodeDown
         expr: up{job=~"kvnode.*"} == 0 unless on (job) job:kvnode_installing
         for: 2m

@@ -67,6 +67,18 @@ export function wayBack(): string {
   return terms.wayBack();
 }
 
+let shortage: string | undefined;
+
+/** Sets the sentence that says that this process has too little memory to run. */
+export function useMemoryShortage(sentence: string | undefined): void {
+  shortage = sentence;
+}
+
+/** Such a process keeps rereading its code, so this replaces any advice on stalls and the disk. */
+export function memoryShortage(): string | undefined {
+  return shortage;
+}
+
 let program = "kvnode";
 let nodeFlags: readonly string[] = [];
 

@@ -82,6 +82,7 @@ const OF_NODES_AND_WORKERS = [
   "memory.full",
   "memory.available",
   "memory.differs",
+  "memory.insufficient",
   "replication.paused",
   "group.founded",
   "group.duplicate",

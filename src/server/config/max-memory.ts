@@ -5,11 +5,14 @@ import { totalmem } from "node:os";
 import { posix } from "node:path";
 import { minOf } from "#base/arrays.ts";
 import { attempt } from "#base/attempt.ts";
+import { roundBytes } from "#base/bytes.ts";
 import { MEMORY_BYTES_MIN, type Parsed, SETTINGS } from "./table.ts";
 
 const MIB = 1024 ** 2;
 /** A process may exceed its limit by a quarter, which must still fit. */
-export const DEFAULT_PERCENT = 70;
+const DEFAULT_PERCENT = 70;
+/** The lowest MAX_MEMORY, and what a process may take beyond that. */
+export const CONTAINER_BYTES_MIN = 256 * MIB;
 /** Below this limit, the defaults of the buffers shrink in proportion. */
 const PLENTIFUL_BYTES = 1024 * MIB;
 /** A node holds several copies of a value while it receives and replicates it. */
@@ -40,6 +43,25 @@ export function defaultOf({ bytes, source }: AvailableMemory): { bytes: number; 
   return share >= MEMORY_BYTES_MIN
     ? { bytes: share, note: ` (${DEFAULT_PERCENT}% of ${source})` }
     : { bytes: MEMORY_BYTES_MIN, note: ` (the minimum; ${DEFAULT_PERCENT}% of ${source} is less)` };
+}
+
+/** The available memory with which MAX_MEMORY defaults to at least this. */
+export function containerFor(limitBytes: number): number {
+  return Math.ceil((Math.ceil(limitBytes / MIB) * MIB * 100) / DEFAULT_PERCENT);
+}
+
+/** What a message calls the place to which the user adds memory. */
+export function hostOf({ source }: AvailableMemory): string {
+  return source === "physical memory" ? "machine" : "container";
+}
+
+/** Undefined unless even the lowest MAX_MEMORY does not fit. */
+export function shortageOf(available: AvailableMemory): string | undefined {
+  if (available.bytes >= MEMORY_BYTES_MIN) return undefined;
+  return (
+    `The ${hostOf(available)} has only ${roundBytes(available.bytes)} of memory, so the node ` +
+    `stalls and may be killed; give it at least ${roundBytes(CONTAINER_BYTES_MIN)}.`
+  );
 }
 
 export interface AvailableMemory {

@@ -188,8 +188,9 @@ export function slowLeaderAdvice({ leader, members }: Group, flags: TlsFlags): N
   if (faster === undefined) return undefined;
   const { needsForce, followersLacking } = planRecovery(members, faster);
   if (needsForce || followersLacking > 0) return undefined;
+  const cause = leader.status.stalls?.memoryShortage ? ", which lacks memory" : "'s slow disk";
   return note(
-    "Every write waits for the leader's slow disk. To move leadership to a faster one:",
+    `Every write waits for the leader${cause}. To move leadership to a faster one:`,
     promoteCommand({ ...flags, node: faster.url }, false),
   );
 }

@@ -76,17 +76,24 @@ function differingSettings(nodes: readonly NodeResources[]): Note[] {
 }
 
 function warningsOf(resources: NodeResources): string[] {
-  const { memory, disk, stalls } = resources;
+  const { memory } = resources;
   return [
     memory !== undefined && isHigh(memory) && memoryWarning(memory),
     hasManyTombstones(resources) &&
       `Tombstones take over a tenth of ${named("MAX_MEMORY")}. Start the nodes that are down, or ` +
         `lower ${named("TOMBSTONE_MAX_BYTES")}.`,
+    ...delayWarnings(resources),
+  ].filter((warning) => warning !== false);
+}
+
+function delayWarnings({ disk, stalls }: NodeResources): (string | false)[] {
+  if (stalls?.memoryShortage !== undefined) return [stalls.memoryShortage];
+  return [
     disk?.slow === true && "The disk is slow, which delays writes. Check or replace it.",
     (stalls?.longestMs ?? 0) >= STALL_LONG_MS &&
       "The process stalled for over a second, which can cause an election. Check the machine's " +
         "CPU, swap and disk.",
-  ].filter((warning) => warning !== false);
+  ];
 }
 
 function memoryWarning(memory: MemoryStatus): string {

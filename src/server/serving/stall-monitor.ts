@@ -8,6 +8,7 @@
 
 import type { Clock } from "#base/clock.ts";
 import type { Logger } from "#base/logging/log.ts";
+import { memoryShortage } from "#base/terms.ts";
 import type { StallStatus } from "#core/contracts/api/status.ts";
 
 export const TICK_EVERY_MS = 20;
@@ -36,7 +37,9 @@ export class StallMonitor {
   readonly read = (): StallStatus => {
     this.#dropOld(this.#parts.clock.nowMs());
     const longestMs = this.#recent.reduce((max, { durationMs }) => Math.max(max, durationMs), 0);
-    return { count: this.#count, totalMs: this.#totalMs, longestMs };
+    const shortage = memoryShortage();
+    const cause = shortage !== undefined && { memoryShortage: shortage };
+    return { count: this.#count, totalMs: this.#totalMs, longestMs, ...cause };
   };
 
   tick(gapMs: number): void {
@@ -48,7 +51,9 @@ export class StallMonitor {
     this.#dropOld(nowMs);
     this.#recent.push({ endedMs: nowMs, durationMs });
     const level = durationMs >= SEVERE_MS ? "warn" : "info";
-    this.#parts.logger[level]("node.stalled", { durationMs, stalls: this.#count });
+    const reason = memoryShortage();
+    const fields = { durationMs, stalls: this.#count, ...(reason !== undefined && { reason }) };
+    this.#parts.logger[level]("node.stalled", fields);
   }
 
   #dropOld(nowMs: number): void {

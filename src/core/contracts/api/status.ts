@@ -37,6 +37,9 @@ const STALLS = object(
     count: whole(1),
     totalMs: real(130),
     longestMs: real(0, "The longest stall that ended in the last minute, or 0."),
+    memoryShortage: rare(
+      text("The container has only 64MiB of memory, …", "A warning, if it has less than 128 MiB."),
+    ),
   },
   "How often and how long the process has answered nobody for 100 ms or longer.",
 );

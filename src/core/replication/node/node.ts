@@ -9,6 +9,7 @@ import { invariant } from "#base/invariant.ts";
 import type { Logger } from "#base/logging/log.ts";
 import { randomId } from "#base/random.ts";
 import { Owner } from "#base/scheduling/owner.ts";
+import { memoryShortage } from "#base/terms.ts";
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
 import {
   type GroupChange,
@@ -272,10 +273,12 @@ export class Node {
     const isOutpaced = groups.some(({ follower: { leadership } }) => {
       return leadership && isMuchFaster(this.#inbound.diskOf(leadership.address), own);
     });
-    return isOutpaced && groups.every(({ leader }) => leader === undefined)
-      ? `This node's disk is slow (${Math.round(own.commitMs)} ms per commit), which delays ` +
-          "every request here; use another node, and check or replace the disk."
-      : undefined;
+    if (!isOutpaced || groups.some(({ leader }) => leader !== undefined)) return undefined;
+    return (
+      memoryShortage() ??
+      `This node's disk is slow (${Math.round(own.commitMs)} ms per commit), which delays ` +
+        "every request here; use another node, and check or replace the disk."
+    );
   }
 
   /** For how long a ping or its answer has been overdue on all links, or 0. */

@@ -7,7 +7,7 @@
  */
 
 import type { Logger } from "#base/logging/log.ts";
-import { named } from "#base/terms.ts";
+import { memoryShortage, named } from "#base/terms.ts";
 import type { GroupChange } from "../../contracts/interfaces/storage.ts";
 import {
   type CommitTimes,
@@ -131,5 +131,5 @@ export function slowDiskAdvice(node: { role: string; failoverMs?: number | undef
         ? `If it is the leader, it stays the leader because ${named("FAILOVER_TIMEOUT")} is not ` +
           "set; run kvnode promote on a node with a faster disk."
         : "If it is the leader, it hands over to a follower with a faster disk, if there is one.";
-  return `This node's disk is slow; check or replace it. ${consequence}`;
+  return memoryShortage() ?? `This node's disk is slow; check or replace it. ${consequence}`;
 }

@@ -7,17 +7,16 @@ import { dataLimitOf, limitFor } from "#core/replication/resources/memory.ts";
 import {
   type AvailableMemory,
   availableMemory,
-  DEFAULT_PERCENT,
+  CONTAINER_BYTES_MIN,
+  containerFor,
   defaultOf,
+  shortageOf,
   VALUE_SHARE,
 } from "../../config/max-memory.ts";
 import { type Parsed, SCRIPT_MS_MAX } from "../../config/table.ts";
 import type { Values } from "./read.ts";
 import type { Variables } from "./variables.ts";
 
-const MIB = 1024 ** 2;
-/** The lowest MAX_MEMORY, and what a process may take beyond that. */
-const CONTAINER_BYTES_MIN = 256 * MIB;
 /** Redis's default. It only starts to reply BUSY then, so a lower one must not stop a script. */
 export const SCRIPT_MS = 5_000;
 /** No request takes this long, so the slow log stays empty. */
@@ -29,7 +28,8 @@ export function limitsOf(values: Values, available: AvailableMemory, notes: stri
   const { "proto-max-bulk-len": valueBytes, "slowlog-log-slower-than": slowUs } = values;
   const scriptMs = values["busy-reply-threshold"];
   const limits: Parsed = {};
-  if (available.bytes < CONTAINER_BYTES_MIN) {
+  // A shortage has a warning of its own.
+  if (available.bytes < CONTAINER_BYTES_MIN && shortageOf(available) === undefined) {
     notes.push(
       `A busy node may be killed, because ${available.source} is only ` +
         `${roundBytes(available.bytes)}: provide at least ${roundBytes(CONTAINER_BYTES_MIN)}.`,
@@ -72,7 +72,7 @@ function memoryFor(dataBytes: number, available: AvailableMemory, notes: string[
   const wanted = limitFor(dataBytes);
   const allowed = defaultOf(available).bytes;
   if (wanted <= allowed) return wanted;
-  const needed = Math.ceil(wanted / MIB) * MIB * (100 / DEFAULT_PERCENT);
+  const needed = containerFor(wanted);
   notes.push(
     `maxmemory is lowered to ${roundBytes(dataLimitOf(allowed))}, because ${available.source} is ` +
       `${roundBytes(available.bytes)}: provide ${roundBytes(needed)} to keep it.`,

@@ -3,7 +3,7 @@
 import { DATA_FOLDER } from "#base/data-names.ts";
 import { RESTORE_BACKUP, type Terms } from "#base/terms.ts";
 import { dataLimitOf } from "#core/replication/resources/memory.ts";
-import { availableMemory, defaultOf } from "../../config/max-memory.ts";
+import { availableMemory, defaultOf, hostOf } from "../../config/max-memory.ts";
 import type { Environment } from "../../config/setting.ts";
 import type { SettingName } from "../../config/table.ts";
 import type { Values } from "./read.ts";
@@ -34,7 +34,7 @@ export function termsOf(values: Values, env: Environment, available = availableM
   const nameOf = (setting: string) =>
     directiveFor(setting as SettingName, values, own) ?? PREFIX + setting;
   const countsData = () => nameOf("MAX_MEMORY") === "maxmemory";
-  const host = available.source === "physical memory" ? "machine" : "container";
+  const host = hostOf(available);
   const ofProcess = own.MAX_MEMORY ? `raise ${PREFIX}MAX_MEMORY` : `give the ${host} more memory`;
   function moreMemory(): string {
     if (!values.maxmemory) return ofProcess;

@@ -1,6 +1,7 @@
 /** When a single node syncs its commits, and who waits for that; see core/storage/DEFERRED.md. */
 import type { Cancel, Clock } from "#base/clock.ts";
 import type { Logger } from "#base/logging/log.ts";
+import { memoryShortage } from "#base/terms.ts";
 import type { GroupChange } from "#core/contracts/interfaces/storage.ts";
 import type { Journal } from "#core/replication/resources/journal.ts";
 import type { DeferredSyncs } from "#core/storage/deferral.ts";
@@ -166,8 +167,8 @@ export class Syncs implements LocalSyncs {
     this.#delays += 1;
     if (nowMs - this.#warnedAtMs >= WARN_EVERY_MS) {
       this.#warnedAtMs = nowMs;
-      const reason =
-        "Writes wait for a sync that takes over a second; check the disk and its load.";
+      const advice = memoryShortage() ?? "Check the disk and its load.";
+      const reason = `Writes wait for a sync that takes over a second. ${advice}`;
       logger.warn("storage.sync_delayed", { reason });
     }
     return true;

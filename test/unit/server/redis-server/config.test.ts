@@ -356,6 +356,6 @@ test("maxmemory is the room for data, unless the container is too small", () => 
   expect(roomIn(256 * MIB, notes)).toBeLessThan(50 * MIB);
   expect(notes).toEqual([expect.stringMatching(/cgroup limit is 256MiB: provide 549MiB/)]);
   expect(roomIn(549 * MIB)).toBe(200 * MIB);
-  roomIn(100 * MIB, notes);
-  expect(notes[1]).toMatch(/may be killed.* 100MiB: provide at least 256MiB/);
+  roomIn(128 * MIB, notes);
+  expect(notes[1]).toMatch(/may be killed.* 128MiB: provide at least 256MiB/);
 });

@@ -1,13 +1,15 @@
-/** Nothing that the runtime has to say may break a log of JSON lines. */
+/** The warnings in a node's log. Nothing that the runtime has to say may break its JSON lines. */
 import { expect, test } from "bun:test";
 
-/** Runs these statements in a process that has a node's log. */
-async function runWithLog(statements: string) {
+/** Runs these statements in a process that has a node's log, and this much memory. */
+async function runWithLog(statements: string, containerMib = 128) {
   const script = `
     import { systemClock } from "#base/scheduling/system-clock.ts";
     import { readSettings } from "#server/config/read-settings.ts";
     import { startLog } from "#server/serving/log.ts";
-    startLog(readSettings({ flags: {}, env: { LOG_FORMAT: "json" } }));
+    const available = { bytes: ${containerMib} * 1024 ** 2, source: "the cgroup limit" };
+    const read = readSettings({ flags: {}, env: { LOG_FORMAT: "json" } });
+    const logger = startLog(read, undefined, available);
     ${statements}`;
   const child = Bun.spawn([process.execPath, "-e", script], { stderr: "pipe" });
   const [stdout, stderr] = await Promise.all([child.stdout.text(), child.stderr.text()]);
@@ -21,6 +23,26 @@ test("a warning of the runtime is an event", async () => {
     msg: "runtime.warning",
     reason: "Warning: two\nlines",
   });
+});
+
+test("a container below 128 MiB is named at the start, and as the cause of delays", async () => {
+  const { stdout } = await runWithLog(
+    `import { slowDiskAdvice } from "#core/replication/resources/disk-monitor.ts";
+    import { StallMonitor } from "#server/serving/stall-monitor.ts";
+    const stalls = new StallMonitor({ clock: systemClock, logger });
+    stalls.tick(1_500);
+    logger.warn("storage.slow", { reason: slowDiskAdvice({ role: "leader" }) });
+    console.log(JSON.stringify(stalls.read()));`,
+    127,
+  );
+  const lines = stdout.trimEnd().split("\n");
+  const reason = expect.stringMatching(/^The container has only 127MiB of memory.* 256MiB\.$/);
+  expect(lines.map((line) => JSON.parse(line))).toMatchObject([
+    { msg: "memory.insufficient", severity: "warn", reason },
+    { msg: "node.stalled", reason },
+    { msg: "storage.slow", reason },
+    { memoryShortage: reason },
+  ]);
 });
 
 test("a timer that is overdue runs, and a very long one waits, without a warning", async () => {

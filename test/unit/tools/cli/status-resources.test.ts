@@ -22,6 +22,14 @@ test.each<[string, Partial<NodeResources>, RegExp]>([
   ["tombstones", { tombstoneBytes: 101 }, /Start the nodes that are down/],
   ["a slow disk", { disk: { commitMs: 200, slow: true } }, /disk is slow/],
   ["a long stall", { stalls: { count: 1, totalMs: 1_000, longestMs: 1_000 } }, /stalled/],
+  [
+    "too little memory, which explains their delays",
+    {
+      disk: { commitMs: 200, slow: true },
+      stalls: { count: 1, totalMs: 1_000, longestMs: 1_000, memoryShortage: "It has 64MiB." },
+    },
+    /It has 64MiB/,
+  ],
 ])("one warning names all nodes with %s", (_, own, expected) => {
   const [warning, ...others] = warningsFor(own, {}, own);
   expect(warning).toMatch(expected);
