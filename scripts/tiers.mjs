@@ -161,6 +161,7 @@ export const EXTENDED = [
   "test/redis/files/aof.test.ts",
   "test/redis/files/appendfsync.test.ts",
   "test/redis/files/faults.test.ts",
+  "test/redis/files/load-limits.test.ts",
   "test/redis/files/operations/operations.test.ts",
   "test/redis/files/remote-backup.test.ts",
   "test/redis/files/restores.test.ts",

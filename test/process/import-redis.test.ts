@@ -13,7 +13,12 @@ import {
 } from "../support/in-process/http-group.ts";
 import { Credentials } from "../support/processes/credentials.ts";
 import { freePort } from "../support/processes/free-port.ts";
-import { runKvnode, startKvnode } from "../support/processes/kvnode-process.ts";
+import {
+  runKvnode,
+  startKvnode,
+  startNode,
+  waitUntilReady,
+} from "../support/processes/kvnode-process.ts";
 import { type RedisServer, startRedisServer } from "../support/processes/redis-server.ts";
 import { has } from "../support/runner/needs.ts";
 import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
@@ -320,6 +325,21 @@ describe.if(has("redis-server"))("an import from Redis", () => {
 
     await source.set("k".repeat(16_385), "1");
     expect((await check()).stderr).toContain("kvnode redis-server does not start with data");
+  });
+
+  test("it fails if a cache evicts keys meanwhile, unless that is accepted", async () => {
+    const at = freePort();
+    const source = await startRedis(at, {});
+    // The node holds about 11 MiB of data.
+    for (let key = 0; key < 150; key++) await source.set(`${key}`, "x".repeat(100_000));
+    const limits = { MAX_MEMORY: "128MiB", EVICTION: "lru", WRITE_QUORUM: "0" };
+    const cache = startNode({ HOST: "127.0.0.1", PORT: `${freePort()}`, ...limits });
+    using _ = { [Symbol.dispose]: () => cache.kill("SIGKILL") };
+    await waitUntilReady(cache);
+    const words = ["import", "--from", urlOf(at), "--node", cache.url];
+    const stderr = expect.stringContaining("has evicted keys; raise MAX_MEMORY");
+    expect(await runKvnode(words)).toMatchObject({ code: 1, stderr });
+    expect(await runKvnode([...words, "--skip-unsupported"])).toMatchObject({ code: 0, stderr });
   });
 
   test("reads every primary of a Redis cluster", async () => {

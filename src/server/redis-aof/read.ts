@@ -3,9 +3,10 @@ import { closeSync, openSync, readSync } from "node:fs";
 import type { StopSignal } from "#base/clock.ts";
 import { KvError } from "#base/errors.ts";
 import { ReplyError } from "../redis/resp/reply.ts";
-import { type RdbOptions, type RdbSummary, readRdbInSteps } from "../redis-files/rdb/read.ts";
+import { contentBytes } from "../redis-files/parts.ts";
+import { type RdbOptions, readRdbInSteps } from "../redis-files/rdb/read.ts";
+import { type RdbStart, readStartOf } from "../redis-files/rdb/read-start.ts";
 import {
-  type Origin,
   type RecordSteps,
   RedisFileError,
   type RedisRecord,
@@ -35,7 +36,10 @@ export interface AppendOnlyOptions extends Partial<KeyspaceOptions> {
 /** It keeps files open until it is disposed of. */
 export interface AppendOnlyState extends Disposable {
   /** Undefined unless the first file starts as an RDB file. */
-  readonly origin: Origin | undefined;
+  readonly base: RdbStart | undefined;
+  /** The `contentBytes` of that RDB part. */
+  readonly baseBytes: number;
+  readonly hasCommands: boolean;
   /** How much of the last file was dropped as torn. */
   readonly droppedBytes: number;
   /** Whether kvnode has marked the files as lacking writes. The marker itself is skipped. */
@@ -69,7 +73,9 @@ export async function readAppendOnly(
 }
 
 class Reading implements AppendOnlyState {
-  origin: Origin | undefined;
+  base: RdbStart | undefined;
+  baseBytes = 0;
+  hasCommands = false;
   replayedBytes = 0;
   droppedBytes = 0;
   isMarked = false;
@@ -77,7 +83,6 @@ class Reading implements AppendOnlyState {
   readonly #options: AppendOnlyOptions & KeyspaceOptions;
   readonly #replay: Replay;
   readonly #fds: number[] = [];
-  #hasBase = false;
   /** The file that is being read. */
   #file = 0;
 
@@ -94,11 +99,11 @@ class Reading implements AppendOnlyState {
     // A Redis that is running may remove a file, or append to it.
     for (const path of this.#files.paths) this.#fds.push(openSync(path, "r"));
     const [first] = this.#fds;
-    this.#hasBase = first !== undefined && isRdb(first);
+    if (first !== undefined && isRdb(first)) this.base = readStartOf(first);
     const sections = new Map<number, Section>();
     for (const [file, fd] of this.#fds.entries()) {
       this.#file = file;
-      const isBase = file === 0 && this.#hasBase;
+      const isBase = file === 0 && this.base !== undefined;
       if (isBase && !this.#rdbOptions.isPreamble) continue;
       const start = isBase ? (yield* readRdbInSteps(fd, this.#rdbOptions)).end : 0;
       const { end, isMarked } = dataEndOf(fd);
@@ -106,20 +111,20 @@ class Reading implements AppendOnlyState {
       sections.set(file, yield* this.#scan({ fd, start, end }));
     }
     this.#file = 0;
-    const base = this.#base();
-    let next = base.next();
-    for (; !next.done; next = base.next()) {
-      if (next.value !== undefined) replay.offer(next.value);
+    for (const record of this.#baseRecords()) {
+      if (record !== undefined) {
+        this.baseBytes += contentBytes(record);
+        replay.offer(record);
+      }
       if (keyspace.isBehind) yield* keyspace.catchUp();
       yield;
     }
-    const summary = next.value;
-    this.origin = summary && { dialect: summary.dialect, loadedVersion: summary.loadedVersion };
     for (const [file, section] of sections) {
       this.#file = file;
       const reader = new CommandReader(section);
       const bytesBefore = this.replayedBytes;
       for (let args = reader.next(); args !== undefined; args = reader.next()) {
+        this.hasCommands = true;
         replay.run(args, { file, offset: reader.offset });
         if (keyspace.isBehind) yield* keyspace.catchUp();
         this.replayedBytes = bytesBefore + reader.offset - section.start;
@@ -134,7 +139,7 @@ class Reading implements AppendOnlyState {
   }
 
   recordsInSteps(onRead?: RdbOptions["onRead"]): RecordSteps {
-    return this.#replay.records(this.#base(onRead));
+    return this.#replay.records(this.#baseRecords(onRead));
   }
 
   explain(error: unknown): unknown {
@@ -165,10 +170,8 @@ class Reading implements AppendOnlyState {
     return { stringBytesMax: this.#options.stringBytesMax, isPreamble };
   }
 
-  #base(
-    onRead?: RdbOptions["onRead"],
-  ): IteratorObject<RedisRecord | undefined, RdbSummary | undefined> {
-    if (!this.#hasBase) return [].values();
+  #baseRecords(onRead?: RdbOptions["onRead"]): IteratorObject<RedisRecord | undefined> {
+    if (this.base === undefined) return [].values();
     return readRdbInSteps(this.#fds[0] as number, { ...this.#rdbOptions, onRead });
   }
 
@@ -177,7 +180,7 @@ class Reading implements AppendOnlyState {
     const commands = scanCommands(section);
     let next = commands.next();
     for (; !next.done; next = commands.next()) {
-      if (this.#hasBase) this.#replay.announce(next.value.args);
+      if (this.base !== undefined) this.#replay.announce(next.value.args);
       yield;
     }
     const { end, isInMulti } = next.value;

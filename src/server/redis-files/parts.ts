@@ -2,6 +2,7 @@
 import { type CollectionType, hasIds } from "#base/collection-types.ts";
 import { GROUP_MARK } from "#core/entries/collections/group-records.ts";
 import type { CollectionMember } from "#core/entries/collections/member-entry.ts";
+import type { RedisRecord } from "./records.ts";
 
 /** A part is written atomically, so it must be small enough not to block the node. */
 export const PART_MAX = { members: 2_000, bytes: 256 * 1024 };
@@ -40,6 +41,13 @@ export function* inParts<Member, End>(
 
 export function memberBytes({ name, value }: { name: string; value: string }): number {
   return name.length + value.length;
+}
+
+/** The size of the record's names and values, which is the same in every server. */
+export function contentBytes(record: RedisRecord): number {
+  if (record.kind === "string") return record.key.length + record.value.length;
+  if (record.kind !== "members") return 0;
+  return record.members.reduce((sum, member) => sum + memberBytes(member), record.key.length);
 }
 
 /** The size to which the limit for values applies. The records of a stream's groups have none. */

@@ -4,7 +4,15 @@ import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { MembersRecord, RedisRecord } from "#server/redis-files/records.ts";
 import { readRdbFile, toRdb } from "../../support/data/rdb-files.ts";
-import { foldersIn, launch, start, visit } from "../../support/processes/beside-files.ts";
+import {
+  choicesIn,
+  foldersIn,
+  launch,
+  refusalOf,
+  runShell,
+  start,
+  visit,
+} from "../../support/processes/beside-files.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../support/runner/temporary-directory.ts";
 import { encode, times } from "../wire.ts";
 
@@ -44,6 +52,7 @@ test("a cache drops only whole keys that its policy allows, and logs their numbe
   const cached = times(30, (at) => hash(`cached:${at}`, 150, LATER_MS));
   const directory = directoryWith(toRdb([...cached, hash("kept", 300)]), ["PERSIST cached:29"]);
   const flags = [...APPEND_ONLY, "--maxmemory", "4mb", "--maxmemory-policy", "volatile-lru"];
+  runShell(choicesIn(await refusalOf(directory, flags)).keep);
   await using node = await start(directory, flags);
   const keys = (await node.ask("KEYS cached:*")) as string[];
   expect(keys).toContain("cached:29");

@@ -30,11 +30,12 @@ export function isKnownVersion(version: number): boolean {
   return version <= VERSIONS.templates || version === VERSIONS.newest.valkey;
 }
 
-/** The auxiliary fields that tell who wrote a file. */
+/** The auxiliary fields that tell who wrote a file, and how much memory that server used. */
 export const AUXILIARY = {
   redis: "redis-ver",
   valkey: "valkey-ver",
   loadedVersion: "kvnode-loaded-version",
+  usedBytes: "used-mem",
 } as const;
 
 /** What kvnode writes in the place of Valkey's release. */

@@ -6,9 +6,15 @@ import { RdbInput } from "./input.ts";
 const FIELD_BYTES_MAX = 256;
 const KNOWN_FIELDS: readonly string[] = Object.values(AUXILIARY);
 
+export interface RdbStart {
+  readonly origin: Origin;
+  /** The memory that Redis or Valkey used, or 0 if it is unknown. Undefined in kvnode's files. */
+  readonly redisBytes: number | undefined;
+}
+
 /** Throws RedisFileError. */
-export function readOrigin(fd: number): Origin {
-  return readStart(new RdbInput(fd, 0, FIELD_BYTES_MAX)).origin;
+export function readStartOf(fd: number): RdbStart {
+  return readStart(new RdbInput(fd, 0, FIELD_BYTES_MAX));
 }
 
 /** `code` is the first byte of the record that follows. */
@@ -26,7 +32,8 @@ export function readStart(input: RdbInput) {
   const isValkey = version >= VERSIONS.fieldTtls.valkey || fields.has(AUXILIARY.valkey);
   const loadedVersion = loadedVersionOf(version, fields);
   const origin: Origin = { dialect: isValkey ? "valkey" : "redis", loadedVersion };
-  return { version, origin, code };
+  const redisBytes = hasRelease(fields) ? Number(fields.get(AUXILIARY.usedBytes)) || 0 : undefined;
+  return { version, origin, redisBytes, code };
 }
 
 function readHeader(input: RdbInput): number {
@@ -36,10 +43,14 @@ function readHeader(input: RdbInput): number {
   throw new RedisFileError("does not start like an RDB file", "use one that Redis or Valkey saved");
 }
 
+/** kvnode's own files name no release of Redis or Valkey. */
+function hasRelease(fields: ReadonlyMap<string, string>): boolean {
+  return fields.has(AUXILIARY.redis) || (fields.get(AUXILIARY.valkey) ?? NO_RELEASE) !== NO_RELEASE;
+}
+
 function loadedVersionOf(version: number, fields: ReadonlyMap<string, string>): number | undefined {
-  const valkey = fields.get(AUXILIARY.valkey) ?? NO_RELEASE;
   // Valkey 9.1 changed the layout of streams, and kept the version of 9.0.
-  if (valkey.startsWith("9.0.")) return VERSIONS.valkey8;
-  if (valkey !== NO_RELEASE || fields.has(AUXILIARY.redis)) return version;
+  if (fields.get(AUXILIARY.valkey)?.startsWith("9.0.")) return VERSIONS.valkey8;
+  if (hasRelease(fields)) return version;
   return Number(fields.get(AUXILIARY.loadedVersion)) || undefined;
 }

@@ -1,8 +1,13 @@
 /** Why a node can't hold what Redis's files have, and what its operator can do about it. */
+import { roundBytes } from "#base/bytes.ts";
 import { moreProcessMemory, named } from "#base/terms.ts";
 import { VALUE_BYTES_MAX } from "#base/value-bytes.ts";
+import { shellWord } from "#base/words.ts";
+import { availableMemory, hostOf } from "../../config/max-memory.ts";
 import { RedisFileError, type UnsupportedRecord } from "../../redis-files/records.ts";
+import { limitsFor } from "./load-limits.ts";
 
+const MIB = 1024 ** 2;
 const SHOWN_KEY_BYTES = 512;
 
 export function noRoom(): RedisFileError {
@@ -10,6 +15,29 @@ export function noRoom(): RedisFileError {
     "has more data than fits in memory",
     `${moreProcessMemory()}, or if it is only a cache, set maxmemory and maxmemory-policy ` +
       "allkeys-lru",
+  );
+}
+
+/** `dataBytes` is the memory of all keys. */
+export function wouldEvict(dataBytes: number, limitBytes: number): RedisFileError {
+  const { maxmemoryMib, containerMib } = limitsFor(dataBytes);
+  const available = availableMemory();
+  const ofHost =
+    available.bytes < containerMib * MIB
+      ? `, and give the ${hostOf(available)} at least ${containerMib}MiB of memory`
+      : "";
+  return new RedisFileError(
+    `does not fit in kvnode's limit of ${roundBytes(limitBytes)}, so the node would evict keys ` +
+      "that Redis may have had room for",
+    `set maxmemory to at least ${maxmemoryMib}mb${ofHost}`,
+  );
+}
+
+/** Adds how to accept the loss. */
+export function orDrop({ problem, advice }: RedisFileError, dropPath: string): RedisFileError {
+  return new RedisFileError(
+    problem,
+    `${advice}. To lose the keys that do not fit instead, run \`touch ${shellWord(dropPath)}\``,
   );
 }
 

@@ -2,11 +2,13 @@
 import type { TimeSlice } from "#base/scheduling/time-slice.ts";
 import type { Proposer } from "#core/contracts/interfaces/proposer.ts";
 import { dataLimitOf, overdraftOf } from "#core/replication/resources/memory.ts";
+import { contentBytes } from "../../redis-files/parts.ts";
 import {
   hasExpired,
   type LibraryRecord,
   type MembersRecord,
   type RecordSteps,
+  type RedisFileError,
   type RedisRecord,
   type StringRecord,
   valueTooLarge,
@@ -31,11 +33,18 @@ export interface RecordLoadParts extends Pick<ExtensionParts, "node" | "server" 
 
 export class RecordLoad {
   droppedKeys = 0;
+  /** An estimate of the memory that they would take. */
+  droppedBytes = 0;
+  /** The `contentBytes` of all records, even of those that have expired. */
+  contentBytes = 0;
+  /** An estimate of the evictable keys' memory. */
+  evictableBytes = 0;
+  /** Names the first evictable key that has a value above the limit. */
+  oversized: RedisFileError | undefined;
   readonly #parts: RecordLoadParts;
   /** With one time, each pass and each part of a key agree on whether the key has expired. */
   readonly #startedAtMs = Date.now();
   #batch: LoadBatch;
-  #evictableBytes = 0;
   /** The memory of each evictable key of several parts, in the order of the records. */
   readonly #largeKeys: number[] = [];
 
@@ -44,15 +53,28 @@ export class RecordLoad {
     this.#batch = new LoadBatch(parts.leader);
   }
 
+  /** The most data that the process can hold. A full node's file is even above MAX_MEMORY. */
+  get processBytes(): number {
+    const { processLimitBytes } = this.#parts.node.memory;
+    return dataLimitOf(processLimitBytes) + overdraftOf(processLimitBytes);
+  }
+
+  /** The most data that a cache keeps. If it loses keys anyway, it starts within its limit. */
+  get cacheBytes(): number {
+    const { node, leader } = this.#parts;
+    const { dataLimitBytes, limitBytes } = node.memory;
+    const mostBytes = dataLimitBytes + overdraftOf(limitBytes);
+    return leader.replica.bytes + this.evictableBytes <= mostBytes ? mostBytes : dataLimitBytes;
+  }
+
   /** Writes all that may not be dropped, and measures the rest. Throws RedisFileError. */
   async writeRequired(records: RecordSteps<unknown>): Promise<void> {
     const { server, node, slice } = this.#parts;
-    const { processLimitBytes, dataLimitBytes } = node.memory;
-    // Like Redis, it loads more than `maxmemory`. A full node's file is even above MAX_MEMORY.
-    const mostBytes = dataLimitOf(processLimitBytes) + overdraftOf(processLimitBytes);
-    using _overdraft = node.memory.borrowOverdraft(mostBytes - dataLimitBytes);
+    // Like Redis, it loads more than `maxmemory`.
+    using _overdraft = node.memory.borrowOverdraft(this.processBytes - node.memory.dataLimitBytes);
     for (const record of records) {
       if (slice.over) await slice.next();
+      if (record !== undefined) this.contentBytes += contentBytes(record);
       if (record?.kind === "library") {
         await server.libraries.change({ do: "load", text: record.source });
       } else if (record !== undefined && !hasExpired(record, this.#startedAtMs)) {
@@ -65,13 +87,9 @@ export class RecordLoad {
   }
 
   /** Takes the same records again, and writes the evictable keys that fit. */
-  async writeEvictable(records: RecordSteps<unknown>): Promise<void> {
+  async writeEvictable(records: RecordSteps<unknown>, limitBytes: number): Promise<void> {
     const { node, leader, slice } = this.#parts;
     const { memory } = node;
-    const mostBytes = memory.dataLimitBytes + overdraftOf(memory.limitBytes);
-    // A cache that loses keys anyway starts within its limit.
-    const fitsWhole = leader.replica.bytes + this.#evictableBytes <= mostBytes;
-    const limitBytes = fitsWhole ? mostBytes : memory.dataLimitBytes;
     // The sizes are estimates, and the engine must not refuse the rest of a key.
     using _room = memory.borrowOverdraft(memory.processLimitBytes);
     const largeKeys = this.#largeKeys.values();
@@ -87,7 +105,10 @@ export class RecordLoad {
         isKept = usedBytes + keyBytes <= limitBytes;
         if (!isKept) this.droppedKeys += 1;
       }
-      if (!isKept) continue;
+      if (!isKept) {
+        this.droppedBytes += bytes;
+        continue;
+      }
       this.#batch.add(this.#checked(record));
       usedBytes += bytes;
       if (this.#batch.bytes < BATCH_BYTES) continue;
@@ -107,7 +128,8 @@ export class RecordLoad {
 
   #measure(record: KeyRecord): void {
     const bytes = this.#memoryOf(record);
-    if (Number.isFinite(bytes)) this.#evictableBytes += bytes;
+    if (Number.isFinite(bytes)) this.evictableBytes += bytes;
+    else this.oversized ??= this.#refusalOf(record);
     if (record.kind !== "members" || isWhole(record)) return;
     const earlierBytes = record.isFirst ? 0 : (this.#largeKeys.pop() as number);
     this.#largeKeys.push(earlierBytes + bytes);
@@ -123,11 +145,15 @@ export class RecordLoad {
   }
 
   #checked(record: KeyRecord): StringRecord | MembersRecord {
-    if (record.kind === "unsupported") throw unsupported(record);
     const { maxValueBytes } = this.#parts.server;
-    const bytes = largestValueOf(record);
-    if (bytes <= maxValueBytes) return record;
-    throw unsupported({ ...record, ...valueTooLarge(bytes, maxValueBytes) });
+    if (record.kind !== "unsupported" && largestValueOf(record) <= maxValueBytes) return record;
+    throw this.#refusalOf(record);
+  }
+
+  #refusalOf(record: KeyRecord): RedisFileError {
+    if (record.kind === "unsupported") return unsupported(record);
+    const { maxValueBytes } = this.#parts.server;
+    return unsupported({ ...record, ...valueTooLarge(largestValueOf(record), maxValueBytes) });
   }
 
   async #flush(): Promise<void> {

@@ -1,5 +1,5 @@
 /** Writes all that Redis's files hold to a node that has just started empty, or fails. */
-import { closeSync, openSync } from "node:fs";
+import { closeSync, existsSync, openSync } from "node:fs";
 import { join } from "node:path";
 import { attempt } from "#base/attempt.ts";
 import { DATA_FOLDER } from "#base/data-names.ts";
@@ -12,23 +12,29 @@ import { ReplyError } from "../../redis/resp/reply.ts";
 import { findAppendOnly } from "../../redis-aof/find.ts";
 import { readAppendOnly } from "../../redis-aof/read.ts";
 import { readRdbInSteps } from "../../redis-files/rdb/read.ts";
-import { readOrigin } from "../../redis-files/rdb/read-start.ts";
+import { readStartOf } from "../../redis-files/rdb/read-start.ts";
 import { type Origin, type RecordSteps, RedisFileError } from "../../redis-files/records.ts";
 import type { ExtensionParts } from "../../serving/extension.ts";
 import { loadSlice } from "../../serving/load-storage.ts";
+import type { Values } from "../config/read.ts";
 import type { FileSettings } from "../file-settings.ts";
 import { type Found, manifestOf } from "./found.ts";
-import { noRoom } from "./load-errors.ts";
+import { noRoom, orDrop, wouldEvict } from "./load-errors.ts";
+import { isFullCache } from "./load-limits.ts";
 import { sizeOf } from "./load-port.ts";
 import { RecordLoad } from "./load-records.ts";
 import type { StagingStorage } from "./staging-storage.ts";
+import { dropPathOf } from "./survey.ts";
 
 /** The newest format that Redis 6 reads. */
 const REDIS_6_VERSION = 9;
 
 export interface LoadParts extends ExtensionParts {
   readonly files: FileSettings;
+  readonly values: Values;
   readonly found: Found;
+  /** Whether kvnode has loaded or written exactly these files in this directory. */
+  readonly isOwn: boolean;
   readonly leader: Proposer;
   readonly staging: StagingStorage;
   readonly logger: Logger;
@@ -37,6 +43,10 @@ export interface LoadParts extends ExtensionParts {
 /** The final state of the files. */
 interface Source {
   readonly origin: Partial<Origin>;
+  /** Whether Redis or Valkey has written any of it. */
+  readonly isFromRedis: boolean;
+  /** The memory that Redis used for a state with these `contentBytes`, or 0 if it is unknown. */
+  redisBytes(contentBytes: number): number;
   records(onRead: (bytes: number) => void): RecordSteps<unknown>;
 }
 
@@ -56,7 +66,7 @@ export async function load(parts: LoadParts): Promise<Partial<Origin>> {
 }
 
 async function loadFiles(parts: LoadParts): Promise<Partial<Origin>> {
-  const { files, found, leader, node, staging, stopping, logger } = parts;
+  const { files, values, found, leader, node, staging, stopping, logger } = parts;
   const { path } = found;
   const startedMs = performance.now();
   using cleanup = new DisposableStack();
@@ -77,15 +87,28 @@ async function loadFiles(parts: LoadParts): Promise<Partial<Origin>> {
   // Batches and TTLs rest on a stored clock.
   node.group.leader?.engine.storeClock();
   const slice = loadSlice(stopping);
-  const evicts = files.hasMaxMemory === true && node.memory.eviction !== "none";
+  const { eviction, dataLimitBytes } = node.memory;
+  const isSwitch = source.isFromRedis && !parts.isOwn;
+  const evicts = eviction !== "none" && (isSwitch || files.hasMaxMemory === true);
   const records = new RecordLoad({ ...parts, slice, evicts });
   const onRead = (bytes: number) => report(loadedBytes + bytes / (evicts ? 2 : 1));
   await records.writeRequired(source.records(onRead));
-  if (evicts) await records.writeEvictable(source.records(onRead));
+  const dropPath = dropPathOf(files, found);
+  const usedBytes = source.redisBytes(records.contentBytes);
+  const wasFull = isFullCache({ eviction, maxmemory: values.maxmemory ?? 0, usedBytes });
+  const keepsAll = isSwitch && !wasFull && !existsSync(dropPath);
+  if (keepsAll && records.oversized) throw orDrop(records.oversized, dropPath);
+  // A refusal must name a limit that fits, so it measures as much of the data as it can.
+  const limitBytes = keepsAll ? records.processBytes : records.cacheBytes;
+  if (evicts) await records.writeEvictable(source.records(onRead), limitBytes);
   await runInSlices(leader.replica.indexing(), slice);
   stopping.throwIfAborted();
+  const { droppedKeys, droppedBytes, evictableBytes } = records;
+  const dataBytes = leader.replica.bytes + droppedBytes;
+  if (keepsAll && evictableBytes > 0 && (droppedKeys > 0 || dataBytes >= dataLimitBytes)) {
+    throw orDrop(wouldEvict(dataBytes, dataLimitBytes), dropPath);
+  }
   staging.adopt();
-  const { droppedKeys } = records;
   if (droppedKeys > 0) logger.warn("redis.keys_dropped", { path, keys: droppedKeys });
   const elapsedMs = Math.round(performance.now() - startedMs);
   logger.info("redis.files_loaded", { path, keys: leader.replica.keys, elapsedMs });
@@ -94,8 +117,11 @@ async function loadFiles(parts: LoadParts): Promise<Partial<Origin>> {
 
 function openRdb({ found, server }: LoadParts, cleanup: DisposableStack): Source {
   const fd = cleanup.adopt(openSync(found.path, "r"), closeSync);
+  const { origin, redisBytes } = readStartOf(fd);
   return {
-    origin: readOrigin(fd),
+    origin,
+    isFromRedis: redisBytes !== undefined,
+    redisBytes: () => redisBytes ?? 0,
     records: (onRead) => readRdbInSteps(fd, { stringBytesMax: server.maxValueBytes, onRead }),
   };
 }
@@ -115,15 +141,19 @@ async function replayAppendOnly(
     signal: stopping,
     onProgress,
   });
-  const { droppedBytes } = cleanup.use(state);
+  const { base, baseBytes, hasCommands, droppedBytes } = cleanup.use(state);
   if (droppedBytes > 0) logger.warn("redis.files_truncated", { path: found.path, droppedBytes });
   // Commands alone do not tell who wrote them, but the same server has saved the RDB file.
   const rdb = join(files.directory, files.dbFilename);
-  const origin =
-    state.origin ?? attempt(() => readOrigin(cleanup.adopt(openSync(rdb, "r"), closeSync)));
+  const { origin } =
+    base ?? attempt(() => readStartOf(cleanup.adopt(openSync(rdb, "r"), closeSync))) ?? {};
   const loadedVersion = origin?.loadedVersion ?? (isSingle ? REDIS_6_VERSION : undefined);
   return {
     origin: { ...origin, loadedVersion },
+    // kvnode appends no commands.
+    isFromRedis: base?.redisBytes !== undefined || hasCommands,
+    // The figure is as old as the base, and the commands may have deleted most of that data.
+    redisBytes: (bytes) => (base?.redisBytes ?? 0) * (bytes < baseBytes ? bytes / baseBytes : 1),
     records: (onRead) => state.recordsInSteps(onRead),
   };
 }

@@ -185,11 +185,13 @@ class NodeWithFiles implements Extension {
     const { files, values, start, logger, stack, refuse } = this.#parts;
     const { ledger, survey, loads, source } = start;
     const leader = await unlessAborted(parts.stopping, leaderOf(parts));
-    const shared = { ...parts, files, leader, logger, syncs: this.#syncs };
+    const shared = { ...parts, files, values, leader, logger, syncs: this.#syncs };
     followDataLimit(parts.garbage, parts.node, parts.server.budgets);
     try {
       if (loads) {
-        const origin = source && (await load({ ...shared, staging: this.#staging, found: source }));
+        const isOwn = source !== undefined && survey.facts[source.format].state === "own";
+        const loading = { ...shared, staging: this.#staging, isOwn };
+        const origin = source && (await load({ ...loading, found: source }));
         ledger.contents = { ...ledger.contents, ...origin, originMs: clockOriginOf(leader) };
         await completeLoad(start, logger);
       } else {
@@ -202,7 +204,7 @@ class NodeWithFiles implements Extension {
       // Without a marker, Redis would miss the coming writes in silence.
       if (failure && files.appendOnly) throw new CommandError(failure, EXIT.temporary);
       stack.defer(addCommands(commandsFor(this.#saves)));
-      this.#config = new LiveConfig({ ...shared, values, saves: this.#saves });
+      this.#config = new LiveConfig({ ...shared, saves: this.#saves });
       this.#startSyncs(parts);
       if (values.maxmemory) evictExcess(parts);
     } catch (error) {

@@ -13,6 +13,7 @@ import { type Format, type Found, find, formatOf, locate } from "./found.ts";
 import type { Ledger } from "./ledger.ts";
 
 export const KEEP_PREFIX = "kvnode.keep-";
+export const DROP_PREFIX = "kvnode.drop-";
 
 export interface Survey {
   readonly files: FileSettings;
@@ -56,6 +57,11 @@ export async function takeSurvey(files: FileSettings, ledger: Ledger, failure?: 
   };
   const wasRunning = [`${database}-wal`, ...logPathsOf(database)].some(existsSync);
   return { ...parts, wasRunning, problem: failure?.problem ?? outdated, facts } satisfies Survey;
+}
+
+/** The file by which the operator accepts that a load of exactly these files drops keys. */
+export function dropPathOf({ directory }: FileSettings, { checksum }: Found): string {
+  return join(directory, DROP_PREFIX + crc32(checksum));
 }
 
 type Parts = Pick<Survey, "files" | "data" | "ledger" | "found">;

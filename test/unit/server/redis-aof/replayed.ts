@@ -23,8 +23,9 @@ export type Options = Pick<AppendOnlyOptions, "temporaryDirectory"> & Partial<Ap
 
 export async function replayed(path: string, options: Options, keepsOrder = false) {
   using state = await readAppendOnly(findAppendOnly(path), { loadsTruncated: false, ...options });
-  const { origin, droppedBytes } = state;
-  return { dialect: origin?.dialect, droppedBytes, keys: contentsOf(state.records(), keepsOrder) };
+  const { base, droppedBytes } = state;
+  const dialect = base?.origin.dialect;
+  return { dialect, droppedBytes, keys: contentsOf(state.records(), keepsOrder) };
 }
 
 /**

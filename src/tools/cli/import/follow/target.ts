@@ -26,14 +26,17 @@ interface Listing {
 export class Target {
   /** It knows all nodes, and so survives the one in --node. */
   readonly client: NodeClient;
+  readonly #databases: readonly number[];
   /** The last status of each node, by name. */
   readonly #seen = new Map<string, Status>();
 
-  private constructor(client: NodeClient) {
+  private constructor(client: NodeClient, databases: readonly number[]) {
     this.client = client;
+    this.#databases = databases;
   }
 
-  static async open(given: NodeClient): Promise<Target> {
+  /** `databases` are those that receive keys. */
+  static async open(given: NodeClient, databases: readonly number[] = [selectedDatabase()]) {
     await given.status().catch((error: unknown) => {
       if (!(error instanceof ForbiddenError)) throw error;
       throw new ForbiddenError("--follow watches the nodes' status: use a token without a prefix.");
@@ -42,7 +45,7 @@ export class Target {
     await listPages(given, { limit: 1, values: false }).next();
     const nodes = new NodeOrder([given.url]);
     await discoverNodes(nodes, given);
-    const target = new Target(new NodeClient([...nodes.known], given.timeoutMs));
+    const target = new Target(new NodeClient([...nodes.known], given.timeoutMs), databases);
     await target.check();
     return target;
   }
@@ -60,7 +63,7 @@ export class Target {
   /** Throws if keys that were confirmed may be gone. */
   async check(): Promise<void> {
     for (const status of await this.#atLeader((node) => this.#survey(node))) {
-      const loss = lossBetween(this.#seen.get(status.node) ?? status, status);
+      const loss = lossBetween(this.#seen.get(status.node) ?? status, status, this.#databases);
       if (loss !== undefined) throw new CommandError(`The node ${status.node} ${loss}.`);
       this.#seen.set(status.node, status);
     }
@@ -103,9 +106,13 @@ export class Target {
   }
 }
 
-function lossBetween(before: Status, now: Status): string | undefined {
+function lossBetween(
+  before: Status,
+  now: Status,
+  databases: readonly number[],
+): string | undefined {
   const { evictedKeys = 0, evictionDatabases } = now.memory ?? {};
-  const isEvictable = evictionDatabases?.includes(selectedDatabase()) ?? true;
+  const isEvictable = evictionDatabases?.some((db) => databases.includes(db)) ?? true;
   if (isEvictable && evictedKeys > 0 && evictedKeys !== before.memory?.evictedKeys) {
     return "is full and has evicted keys; raise MAX_MEMORY";
   }

@@ -47,7 +47,9 @@ export async function importRedisFiles(
     };
     const libraries = { sources, withheld: 0 };
     const gone = "had already expired";
-    await importKeys({ name: { file: path }, keyCount, libraries, gone, copy }, options);
+    const source = { name: { file: path }, keyCount, libraries, gone, copy };
+    const targets = options.db === undefined ? databases : [options.db];
+    await importKeys({ ...source, databases: targets }, options);
   } catch (error) {
     if (error instanceof RedisFileError) {
       throw new UsageError(`${nameOfInput(path)} ${error.message}.`);

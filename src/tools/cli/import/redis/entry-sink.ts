@@ -94,10 +94,12 @@ export class EntrySink {
   }
 }
 
+export type KeySink = Pick<EntrySink, "add" | "addChunk" | "remove" | "flush" | "flushIfDue">;
+
 export type Copied = PreviewEntry | "gone" | { readonly skipped: string };
 
 /** Without a sink, it only reads. */
-export async function copyKey(scanned: ScannedKey, sink: EntrySink | undefined): Promise<Copied> {
+export async function copyKey(scanned: ScannedKey, sink: KeySink | undefined): Promise<Copied> {
   if (scanned.kind === "collection") return copyCollection(scanned, sink);
   if (scanned.kind === "gone") return "gone";
   if (scanned.kind !== "string") return { skipped: scanned.reason };
@@ -118,7 +120,7 @@ function ttlUntil(expiresAtMs: number | undefined): string | null | undefined {
 /** A collection that can't be completed is not left in part. */
 async function copyCollection(
   scanned: ScannedCollection,
-  sink: EntrySink | undefined,
+  sink: KeySink | undefined,
 ): Promise<Copied> {
   const { type, history, expiresAtMs } = scanned;
   const key = keyOfBytes(scanned.key.toString("latin1"));

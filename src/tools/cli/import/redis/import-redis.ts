@@ -15,8 +15,10 @@ import {
 } from "../report.ts";
 import { isDryRunWithoutNode, type WriterOptions, writerFor } from "../writer.ts";
 import type { RedisTarget } from "./connection.ts";
-import { type Copied, copyKey, EntrySink } from "./entry-sink.ts";
+import { type Copied, copyKey, EntrySink, type KeySink } from "./entry-sink.ts";
+import { watchEvictions } from "./evictions.ts";
 import { copyLibraries, previewLibraries, readLibraries } from "./libraries.ts";
+import { MemoryCheck } from "./memory-check.ts";
 import { scanKeys } from "./scan.ts";
 import { openServers, type RedisServers } from "./servers.ts";
 import { parseRedisUrl, showAddress } from "./url.ts";
@@ -36,6 +38,8 @@ export interface KeySource {
   /** The field that names it in --json. */
   readonly name: object;
   readonly keyCount: number;
+  /** Where the keys go, unless that is the selected database. */
+  readonly databases?: readonly number[];
   /** Undefined if they may not be read. `withheld` then counts them. */
   readonly libraries: { readonly sources: Sources | undefined; readonly withheld: number };
   /** Ends the sentence about the keys that were gone when their turn came. */
@@ -46,23 +50,32 @@ export interface KeySource {
 
 export async function importRedis(url: string, options: RedisImportOptions): Promise<void> {
   const target = await targetOf(url, options);
-  using servers = await openServers(target, { onlyChecks: isDryRunWithoutNode(options) });
+  const onlyChecks = isDryRunWithoutNode(options);
+  using servers = await openServers(target, { onlyChecks });
   for (const note of servers.notes) printNote(note);
   const commands = options.dryRun ? await checkUsedCommands(servers.connections) : {};
+  // No change of image replaces a cluster.
+  const [info = "", ...others] = servers.infos;
+  const memory = onlyChecks && others.length === 0 ? new MemoryCheck(info) : undefined;
   const source: KeySource = {
     name: { from: showAddress(target) },
     keyCount: servers.keyCount,
     libraries: await readLibraries(servers.connections),
     gone: "expired or disappeared during the scan",
-    copy: (sink, onKey) => scanAll(servers, sink, onKey),
+    copy: (sink, onKey) => scanAll(servers, sink ?? memory, onKey),
   };
-  await importKeys(source, options, commands);
+  await importKeys(source, options, () => ({ ...commands, ...memory?.report() }));
 }
 
-/** `findings` are further fields for a dry run's --json. */
-export async function importKeys(source: KeySource, options: RedisImportOptions, findings = {}) {
+/** `findings` ends a dry run, and returns further fields for its --json. */
+export async function importKeys(
+  source: KeySource,
+  options: RedisImportOptions,
+  findings?: () => object,
+) {
   const { sources = new Map(), withheld } = source.libraries;
   const writer = await writerFor(options);
+  const checkKept = options.dryRun ? undefined : await watchEvictions(options, source.databases);
   const left = options.dryRun
     ? await previewLibraries(sources)
     : (await copyLibraries(sources, clientOf(options))).left;
@@ -89,7 +102,7 @@ export async function importKeys(source: KeySource, options: RedisImportOptions,
   const rate = progress.end(entries);
   if (gone > 0) printNote(`${count(gone, "key")} ${source.gone}.`);
   const outcome = { entries, skipped, skippedLibraries: left + withheld, json: options.json };
-  if (options.dryRun) printPreview(first, outcome, findings);
+  if (options.dryRun) printPreview(first, outcome, findings?.());
   else printImported(source.name, rate, outcome);
   if (skipped.total > 0 && isDryRunWithoutNode(options)) {
     printNote(
@@ -97,10 +110,15 @@ export async function importKeys(source: KeySource, options: RedisImportOptions,
         "before you replace Redis with it.",
     );
   }
+  await checkKept?.();
   refuseSkipped(outcome, options);
 }
 
-async function scanAll(servers: RedisServers, ...[sink, onKey]: Parameters<KeySource["copy"]>) {
+async function scanAll(
+  servers: RedisServers,
+  sink: KeySink | undefined,
+  onKey: Parameters<KeySource["copy"]>[1],
+) {
   // The servers take turns, so that none closes its connection for being idle.
   const scans = new Set(servers.connections.map(scanKeys));
   while (scans.size > 0) {

@@ -52,9 +52,9 @@ export async function openServers(target: RedisTarget, { onlyChecks = false } = 
       "The Redis cluster moved slots or failed over, so keys may be missing; import it again.",
     );
   };
-  const infos = await Promise.all(connections.map(readInfo));
-  const notes = notesOf(infos.map(({ text }) => text).join(""), target, onlyChecks);
-  return Object.assign(opened.move(), { connections, keyCount, notes, checkUnchanged });
+  const infos = (await Promise.all(connections.map(readInfo))).map(({ text }) => text);
+  const notes = notesOf(infos.join(""), target, onlyChecks);
+  return Object.assign(opened.move(), { connections, infos, keyCount, notes, checkUnchanged });
 }
 
 /** An ACL may forbid INFO and Redis 5 lacks HELLO, so both are asked for the mode. */
