@@ -14,6 +14,7 @@ import { isInstalled } from "../systems/systems.ts";
 import { compareFlushes } from "./flush.ts";
 import { measureLaggingFailover } from "./lagging-failover.ts";
 import { compareRecovery } from "./recovery.ts";
+import { compareUsedMemory } from "./used-memory.ts";
 import { measureUsedQueue, USED_QUEUE } from "./used-queue.ts";
 
 /** The command that fills each type, and those that are measured on it. */
@@ -42,13 +43,14 @@ export const collections = defineSuite({
     only: common.only([
       "size",
       "memory",
+      "used-memory",
       "queue",
       "recovery",
       "flush",
       "failover",
       "disk-failover",
     ] as const),
-    types: names("--types <list>", "types for size and memory", Object.keys(TYPES)),
+    types: names("--types <list>", "types for size, memory and used-memory", Object.keys(TYPES)),
     members: integer("--members <count>", "size of a large collection", [1_000, 1e7], [1e6, 32e3]),
     jobs: integer("--jobs <count>", "jobs that pass through the queue", [1e3, 1e9], [1e7, 1e5]),
     keys: integer("--keys <count>", "strings or members for recovery", [1_000, 1e7], [5e5, 2e4]),
@@ -64,6 +66,7 @@ export const collections = defineSuite({
     const types = Object.entries(TYPES).filter(([type]) => options.types.includes(type));
     if (only.includes("size")) await compareSizes(session, types, { members, rounds });
     if (only.includes("memory")) await compareMemory(session, types, members);
+    if (only.includes("used-memory")) await compareUsedMemory(session, options.types);
     if (only.includes("queue")) await measureUsedQueue(session, jobs, rounds);
     if (only.includes("recovery")) await compareRecovery(session, keys, options.idle * 1_000);
     if (only.includes("flush")) await compareFlushes(session, options.flushed);

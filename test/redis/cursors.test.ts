@@ -65,7 +65,8 @@ describe("in a group", () => {
     using at = await dialBoth();
     const scans = fc.record({
       // A long name makes even a packed collection come in pages.
-      names: fc.constantFrom(namesOf(100), namesOf(20, "m".repeat(65)), namesOf(600)),
+      // A set of 510 is unpacked during its scan.
+      names: fc.constantFrom(namesOf(100), namesOf(20, "m".repeat(65)), namesOf(510), namesOf(600)),
       pages: fc.integer({ min: 2, max: 12 }),
       options: fc.constantFrom("", " MATCH m*", type.scan === "HSCAN" ? " NOVALUES" : ""),
       way: oneOf(WAYS),

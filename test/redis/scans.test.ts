@@ -90,7 +90,7 @@ test("a scan of a small set continues after the set has grown", async () => {
   await wire.ask(["SADD", "set", ...names]);
   const first = await wire.ask("SSCAN set 0");
   expect(first.match(/old/g)).toHaveLength(10);
-  await wire.ask(["SADD", "set", ...times(200, String)]);
+  await wire.ask(["SADD", "set", ...times(600, String)]);
   const rest = await wire.ask(`SSCAN set ${first.split("\r\n")[2]} COUNT 999`);
   expect((first + rest).match(/old\d+/g)?.toSorted()).toEqual(names.sort());
 });

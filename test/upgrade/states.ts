@@ -84,6 +84,27 @@ export const STATES: Readonly<Record<string, State>> = {
       ),
   },
 
+  // Release 0.9 packs only 64 members, and keeps a larger collection packed only in a removal.
+  "hashes and sets of hundreds of packed members, which the next stage changes in one way each": {
+    enter({ number, write }) {
+      const hash = (key: string) => ["HSET", key, ...times(300, (at) => [`m${at}`, "1"]).flat()];
+      const set = (key: string) => ["SADD", key, ...times(511, (at) => `${510 - at}`)];
+      const changes = [
+        { create: hash, change: "HDEL # m0" },
+        { create: hash, change: "HSET # late 1" },
+        { create: hash, change: `HPEXPIREAT # ${farMs(number)} FIELDS 1 m299` },
+        { create: set, change: "SADD # late" },
+      ];
+      return write(
+        1,
+        changes.flatMap(({ create, change }, index) => {
+          const keyOf = (age: number) => `packed:${index}:${number - age}`;
+          return [create(keyOf(0)), change.replace("#", keyOf(1)), `DEL ${keyOf(2)}`];
+        }),
+      );
+    },
+  },
+
   "strings that every stage changes": {
     enter: ({ number, write }) =>
       write(4, [

@@ -57,6 +57,8 @@ export class ScriptTally {
   /** The distinct keys and members, after the first few steps. Arguments count as members. */
   keys = 0;
   members = 0;
+  /** The distinct members that were changed without a write of their own. */
+  packedChanges = 0;
   /** What the distinct searches have examined: all of them, and the longest. */
   examined = 0;
   longestSearch = 0;
@@ -183,6 +185,11 @@ export class Work {
   readMember(id: string, name: string | number | undefined): void {
     this.#check("reads", ++this.membersRead);
     if (this.#step() && name !== undefined) this.#see("members", id, name);
+  }
+
+  /** Lets a script earn time for a change, as the write of the member's own entry would. */
+  changedPacked(id: string, name: string): void {
+    if (this.#step()) this.#see("packedChanges", `+${id}`, name);
   }
 
   /** Counts members that a search has passed over. One that needs a lookup costs LOOKUP_COST. */
@@ -312,7 +319,7 @@ export class Work {
     return this.#steps > 8 * STEPS && this.#scripts !== undefined;
   }
 
-  #see(what: "members" | "keys", id: string, name: string | number): void {
+  #see(what: "members" | "keys" | "packedChanges", id: string, name: string | number): void {
     this.#seen ??= SeenSet.take();
     if (this.#seen.add(id, name)) this.scriptTally()[what] += 1;
   }

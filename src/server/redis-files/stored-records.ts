@@ -1,10 +1,12 @@
 /** Reads a key of a replica as RedisRecords. record-operations.ts is the opposite. */
 import { bytesOfKey } from "#base/binary-keys.ts";
-import { hasIds, hasPositions } from "#base/collection-types.ts";
+import { type CollectionType, hasIds, hasPositions } from "#base/collection-types.ts";
+import { SORTED_NAMES_MAX } from "#core/engine/types/member-order.ts";
 import { GROUP_MARK, RECORDS } from "#core/entries/collections/group-records.ts";
 import { chunkOf, membersIn } from "#core/entries/collections/member-chunks.ts";
 import { type CollectionMember, prefixOf } from "#core/entries/collections/member-entry.ts";
 import { type Metadata, parseMetadata } from "#core/entries/collections/metadata.ts";
+import { PACKED_MAX } from "#core/entries/collections/packed-members.ts";
 import {
   nameOfId,
   parseHistory,
@@ -52,7 +54,7 @@ export function* storedRecords(
     if (stored.expiresAtMs === undefined) return isNamed ? stored : { name: "", value };
     return { name, value, expiresAtMs: unixMsOf(stored, originMs) };
   };
-  for (const part of inParts(membersOf(replica, metadata, hasIds(type)), memberBytes)) {
+  for (const part of inParts(membersOf(replica, metadata, type), memberBytes)) {
     const { isFirst, isLast } = part;
     const members = part.members.map(memberOf);
     const history = isLast && hasIds(type) ? historyOf(metadata) : undefined;
@@ -72,8 +74,21 @@ export function loadedHistoryOf({ lastId, entriesAdded, maxDeletedId }: StreamHi
   return { lastId: nameOfId(lastId), entriesAdded, maxDeletedId: nameOfId(maxDeletedId) };
 }
 
-function membersOf(replica: Source, metadata: Metadata, isStream: boolean) {
-  return metadata.isPacked ? chunkOf(metadata.extra).all() : unpacked(replica, metadata, isStream);
+function membersOf(replica: Source, metadata: Metadata, type: CollectionType) {
+  if (metadata.isPacked) return chunkOf(metadata.extra).all();
+  const members = unpacked(replica, metadata, hasIds(type));
+  // Commands list these members by name, and a load packs them in the order of the file.
+  const isSmall = metadata.size <= SORTED_NAMES_MAX && metadata.bytes <= PACKED_MAX.bytes;
+  return isSmall && (type === "hash" || type === "set") ? byName(members) : members;
+}
+
+function* byName(members: Iterable<CollectionMember | undefined>) {
+  const all: CollectionMember[] = [];
+  for (const member of members) {
+    if (member === undefined) yield;
+    else all.push(member);
+  }
+  yield* all.sort((one, other) => (one.name < other.name ? -1 : 1));
 }
 
 function* unpacked(replica: Source, { id, ends }: Metadata, isStream: boolean) {

@@ -48,6 +48,8 @@ export class Workload {
     const size = this.#pick(1, 3, 40, 70, 200);
     const many = (make = () => this.#fresh()) => times(size, make).join(" ");
     const old = () => `e${this.below(this.#elements)}`;
+    // About 60 such fields unpack a hash.
+    const field = () => `${old()} ${String(size).padEnd(30, ".")}`;
     const id = () => `1-${this.below(400)}`;
     const [group, consumer] = [this.#pick("g", "h"), this.#pick("a", "b")];
     const adds = () => times(Math.min(size, 70), () => `XADD ${key} 1-* f ${this.#fresh()}`);
@@ -75,7 +77,7 @@ export class Workload {
         () => `XACK ${key} ${group} ${many(id)}`,
         () => `XAUTOCLAIM ${key} ${group} ${consumer} 0 ${id()} COUNT 9 JUSTID`,
       ],
-      h: [() => `HSET ${key} ${many(() => `${old()} ${size}`)}`, () => `HDEL ${key} ${many(old)}`],
+      h: [() => `HSET ${key} ${many(field)}`, () => `HDEL ${key} ${many(old)}`],
       z: [() => `ZADD ${key} ${many(() => `${size} ${old()}`)}`, () => `ZPOPMIN ${key} ${size}`],
       u: [() => `SADD ${key} ${many()}`, () => `SREM ${key} ${many(old)}`],
       s: [

@@ -194,7 +194,8 @@ describe.skipIf(!hasRedis())("random commands get the replies of Redis", () => {
       }
       const encoding = await wire.ask("OBJECT ENCODING k");
       const isPaged = pages.length > 1;
-      const hasOrder = !isPaged && (size <= 64 || scan === "ZSCAN k" || /intset/.test(encoding));
+      // 512 of these fields exceed 2 KiB.
+      const hasOrder = !isPaged && (size < 512 || scan === "ZSCAN k" || /intset/.test(encoding));
       return { encoding, isPaged, items: hasOrder ? pages.flat() : pages.flat().sort() };
     }
     for (const size of [25, 64, 128, 129, 512, 513]) {

@@ -143,7 +143,7 @@ test("TTLs survive a restore into a cluster and back, also with level=local", as
 
 test("a hash and a set that were once large keep their order in a restore", async () => {
   const redis = await emptied(leader);
-  const names = times(100, (at) => `name${100 - at}`);
+  const names = times(600, (at) => `name${600 - at}`);
   await redis.hset("hash", ...names.flatMap((name) => [name, name]));
   await redis.sadd("set", names);
   await redis.hdel("hash", ...names.slice(10));

@@ -324,6 +324,40 @@ test("a chunk with an idempotency key is appended once, and a bad one is refused
   }
 });
 
+test.if(hasReference())("hundreds of members stay packed and in order in every copy", async () => {
+  const { program } = REFERENCES["Redis 7.4"];
+  await using server = await startRedisServer({ program, directory: directory() });
+  const original = connect(server.port);
+  const names = times(300, (at) => `m${300 - at}`);
+  await original.hset("hash", ...names.flatMap((name) => [name, "1"]));
+  await original.sadd("strings", names.slice(0, 128));
+  await original.sadd(
+    "integers",
+    times(512, (at) => 511 - at),
+  );
+  const contentsOf = async (redis: Redis) => ({
+    hash: await redis.call("HKEYS", "hash"),
+    strings: await redis.smembers("strings"),
+    integers: await redis.smembers("integers"),
+  });
+  const expected = await contentsOf(original);
+  const copy = async (words: string[]) => {
+    const redis = await emptied(target);
+    await run(target, words);
+    expect(await contentsOf(redis)).toEqual(expected);
+    for (const key of Object.keys(expected)) {
+      expect(await redis.memory("USAGE", key)).toBeLessThan(3_000);
+    }
+  };
+  await copy(["import", "--from", `redis://127.0.0.1:${server.port}`]);
+  const backup = join(directory(), "packed.kvbackup");
+  await run(target, ["backup", backup]);
+  await copy(["restore", backup]);
+  const rdb = join(directory(), "packed.rdb");
+  await run(target, ["export", rdb]);
+  await copy(["import", rdb]);
+});
+
 test.if(hasReference())("all types are copied to and from Redis", async () => {
   const { program } = REFERENCES["Redis 7.4"];
   await using server = await startRedisServer({ program, directory: directory() });

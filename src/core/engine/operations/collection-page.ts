@@ -96,10 +96,10 @@ function rowsOf(asked: PageRead, view: View, type: CollectionType, metadata: str
     if (hasIds(type)) return groupRows(new Stream(view, asked.key), asked.part, asked.group);
     throw refusal("wrong_type", "Only a stream has consumer groups; leave out the parameter part.");
   }
-  const { isPacked } = parseMetadata(metadata);
+  const { id, extra, isPacked } = parseMetadata(metadata);
   return {
-    order: isPacked ? inStoredOrder(metadata) : new Collection(view, asked.key, type),
-    positionOf: (row) => positionOf(row, metadata),
+    order: isPacked ? inStoredOrder(extra, id) : new Collection(view, asked.key, type),
+    positionOf: (row) => positionOf(row, id),
     textsOf: (row) =>
       hasIds(type) ? [formatId(idOfName(row.name)), ...splitFields(row.value)] : partsOf(type, row),
     toJson(row) {
@@ -137,10 +137,10 @@ function pageOf({ order, ...rows }: Rows, asked: PageRead, view: View) {
 }
 
 /** Orders packed members as their entries would be, so a cursor survives the change of form. */
-function inStoredOrder(metadata: string): Rows["order"] {
-  const placed = new PackedMembers(parseMetadata(metadata).extra)
+function inStoredOrder(packed: string, id: string): Rows["order"] {
+  const placed = new PackedMembers(packed)
     .all()
-    .map((member) => ({ member, position: positionOf(member, metadata) }))
+    .map((member) => ({ member, position: positionOf(member, id) }))
     .sort((one, other) => (one.position < other.position ? -1 : 1));
   return {
     length: placed.length,
@@ -154,7 +154,7 @@ function formatCursor({ position, skip }: Cursor): string {
   return `${skip}.${hex}`;
 }
 
-function positionOf(member: CollectionMember, metadata: string): string {
-  const key = memberKey(prefixOf(parseMetadata(metadata).id), member.name);
+function positionOf(member: CollectionMember, id: string): string {
+  const key = memberKey(prefixOf(id), member.name);
   return sortKeyOf(key, member).slice(PREFIX_LENGTH);
 }

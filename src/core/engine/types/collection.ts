@@ -12,10 +12,10 @@ import {
   type CollectionMember,
   type End,
   type MemberOutline,
-  memberKey,
   PREFIX_LENGTH,
   prefixOf,
   SLOT_LENGTH,
+  slotOf,
   valueLengthOf,
 } from "../../entries/collections/member-entry.ts";
 import {
@@ -24,7 +24,11 @@ import {
   TTL_MARK,
   toDigits,
 } from "../../entries/collections/metadata.ts";
-import { PackedMembers, type PackedOrder } from "../../entries/collections/packed-members.ts";
+import {
+  PACKED_MAX,
+  PackedMembers,
+  type PackedOrder,
+} from "../../entries/collections/packed-members.ts";
 import { fromSortable } from "../../entries/collections/sortable.ts";
 import { DecodedMetadata } from "../collections/decoded-metadata.ts";
 import { type View, wrongType } from "../view.ts";
@@ -153,8 +157,13 @@ export class Collection {
     if (this.#id === "") this.#create();
     const isNew =
       this.#members.set(name, value, expiresAtMs) ?? this.#unpack().set(name, value, expiresAtMs);
+    if (this.#extra === TTL_MARK && this.#exceedsTimedMax()) this.#unpack();
     this.#changed(name, value);
     return isNew;
+  }
+
+  #exceedsTimedMax(): boolean {
+    return this.size > PACKED_MAX.timedMembers && this.packed?.earliestMs() !== undefined;
   }
 
   /** Like `set`, for a member of a list or stream that sorts before or after all others. */
@@ -164,11 +173,11 @@ export class Collection {
     this.#changed(name, value);
   }
 
-  /** See PackedMembers. The members of a large hash or set have no order to change. */
-  protected move(names: readonly string[]): void {
+  /** See PackedMembers. The fields of a large hash have no order to change. */
+  protected move(name: string): void {
     const { packed } = this;
     if (packed === undefined) return;
-    for (const name of names) packed.move(name);
+    packed.move(name);
     this.#save();
   }
 
@@ -332,29 +341,20 @@ export class Collection {
   scan(cursor: number, count: number, startOf = (slot: number) => slot): MemberPage {
     if (this.#id === "") return { members: [], cursor: 0 };
     const prefix = prefixOf(this.#id);
-    const first = prefix + toDigits(cursor, SLOT_LENGTH);
-    // Packed members are scanned under the keys that they would get if the collection grew.
-    const separate = this.#members instanceof SeparateMembers ? this.#members : undefined;
-    const all = separate ? [] : this.slice();
-    const packed = new Map(all.map((one) => [memberKey(prefix, one.name), one]));
-    const ahead = separate
-      ? this.view.listing.from(prefix, first)
-      : [...packed.keys()].filter((key) => key >= first).sort();
-    const slotOf = (key: string) =>
-      fromDigits(key.slice(PREFIX_LENGTH, PREFIX_LENGTH + SLOT_LENGTH));
-    const keys: string[] = [];
-    let [last, next] = [-1, 0];
-    for (const key of ahead) {
-      const slot = slotOf(key);
-      if (keys.length >= count && startOf(slot) > last) {
-        next = startOf(slot);
-        break;
-      }
-      keys.push(key);
-      last = slot;
+    const members = this.#members;
+    if (members instanceof SeparateMembers) {
+      const ahead = this.view.listing.from(prefix, prefix + toDigits(cursor, SLOT_LENGTH));
+      const { items, next } = pageBySlot(ahead, slotIn, { count, startOf });
+      return { members: items.flatMap((key) => members.read(key) ?? []), cursor: next };
     }
-    const members = keys.flatMap((key) => separate?.read(key) ?? packed.get(key) ?? []);
-    return { members, cursor: next };
+    // Packed members are scanned by the slots that they would get if the collection grew.
+    const ahead = (members as PackedMembers)
+      .all()
+      .map((member) => ({ member, slot: slotOf(prefix, member.name) }))
+      .filter(({ slot }) => slot >= cursor)
+      .sort((one, other) => one.slot - other.slot);
+    const { items, next } = pageBySlot(ahead, ({ slot }) => slot, { count, startOf });
+    return { members: items.map(({ member }) => this.held(member)), cursor: next };
   }
 
   #create(): void {
@@ -385,7 +385,10 @@ export class Collection {
   }
 
   #changed(name: string, value: string | undefined): void {
-    if (this.#members instanceof PackedMembers) this.view.countPacked(this.#id, name, value);
+    if (this.isPacked) {
+      this.view.countPacked(this.#id, name, value);
+      if (this.size > COVERED_BY_KEY_MAX) this.view.work.changedPacked(this.#id, name);
+    }
     this.#save();
   }
 
@@ -413,6 +416,27 @@ export class Collection {
   }
 }
 
+/** Takes a page of items whose slots ascend. `next` is the slot of the next page, or 0. */
+function pageBySlot<Item>(
+  ahead: Iterable<Item>,
+  slotOfItem: (item: Item) => number,
+  { count, startOf }: { count: number; startOf: (slot: number) => number },
+) {
+  const items: Item[] = [];
+  let last = -1;
+  for (const item of ahead) {
+    const slot = slotOfItem(item);
+    if (items.length >= count && startOf(slot) > last) return { items, next: startOf(slot) };
+    items.push(item);
+    last = slot;
+  }
+  return { items, next: 0 };
+}
+
+function slotIn(key: string): number {
+  return fromDigits(key.slice(PREFIX_LENGTH, PREFIX_LENGTH + SLOT_LENGTH));
+}
+
 export function packedOrderOf(type: CollectionType): PackedOrder {
   return hasScores(type) ? "score" : hasPositions(type) ? "name" : "insertion";
 }
@@ -425,5 +449,7 @@ export function range(start: number, end: number): number[] {
 
 /** It stays empty, because the first member creates another form. */
 const ABSENT = new PackedMembers("");
+/** The time that a script earns with a key suffices to change this many packed members. */
+const COVERED_BY_KEY_MAX = 64;
 /** A pop copies the remaining members only above this, because they take room from its reply. */
 const TAKEN_SINGLY_MAX = 10_000;

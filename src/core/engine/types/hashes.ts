@@ -47,7 +47,7 @@ export class Hash extends Collection {
     const old = this.hasTtls ? super.outline(name) : undefined;
     const hadExpired = this.#noteExpired(old);
     const isNew = super.set(name, value, expiresAtMs);
-    if ((expiresAtMs ?? old?.expiresAtMs) !== undefined) this.move([name]);
+    if ((expiresAtMs ?? old?.expiresAtMs) !== undefined) this.move(name);
     return isNew || hadExpired;
   }
 
@@ -64,7 +64,7 @@ export class Hash extends Collection {
     const value = stays ? this.view.work.unheld(() => super.get(name)) : undefined;
     if (value !== undefined) {
       super.set(name, value, expiresAtMs);
-      this.move([name]);
+      this.move(name);
     } else super.delete(name);
     return stays;
   }
@@ -78,7 +78,7 @@ export class Hash extends Collection {
   /** Tests all fields of a small hash. Otherwise these keys say which had expired a moment ago. */
   deleteExpired(keys: readonly string[]): void {
     const { view } = this;
-    const isSmall = this.size <= PACKED_MAX.members;
+    const isSmall = this.size <= PACKED_MAX.timedMembers;
     const fields: MemberOutline[] = isSmall ? super.slice(0, this.length, false) : [];
     const limit = isSmall ? 0 : view.work.removalsLeft(1 / 4);
     for (const key of keys.filter(isMemberKey).slice(0, limit)) {

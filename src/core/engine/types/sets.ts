@@ -1,6 +1,7 @@
 /** Sets: members have a name and an empty value. */
 
 import { compareIntegers, isInteger } from "#base/integers.ts";
+import type { PackedMembers } from "../../entries/collections/packed-members.ts";
 import type { View } from "../view.ts";
 import { Collection } from "./collection.ts";
 import { allOf, asAdded, SORTED_INTEGERS_MAX } from "./member-order.ts";
@@ -17,7 +18,7 @@ export class MemberSet extends Collection {
   /** Returns true if the member is new. Otherwise it writes nothing. */
   add(name: string): boolean {
     if (this.has(name)) return false;
-    if (this.size > 1 && this.isPacked && !isInteger(name)) this.#storeIntegersSorted();
+    if (this.size > 1 && this.isPacked && !isInteger(name)) this.#sortIntegers();
     return this.set(name, "");
   }
 
@@ -26,14 +27,11 @@ export class MemberSet extends Collection {
   }
 
   /** Reads sort a set of integers. They must stay in that order when the set gains a string. */
-  #storeIntegersSorted(): void {
-    const names: string[] = [];
-    for (let rank = 0; rank < this.size; rank++) {
-      const name = this.packed?.at(rank).name;
-      if (name === undefined || !isInteger(name)) return;
-      names.push(name);
-    }
-    this.move(names.sort(compareIntegers));
+  #sortIntegers(): void {
+    const packed = this.packed as PackedMembers;
+    // Most sets with a string have one at an end, which saves testing all members.
+    if (!isInteger(packed.at(0).name) || !isInteger(packed.at(packed.size - 1).name)) return;
+    if (packed.all().every(({ name }) => isInteger(name))) packed.sort(compareIntegers);
   }
 }
 

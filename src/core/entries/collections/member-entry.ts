@@ -141,7 +141,7 @@ function hasValueLength(key: string): boolean {
 }
 
 /** FNV-1a (Fowler, Noll, Vo; public domain) of the ID and the name. It must never change. */
-function slotOf(prefix: string, name: string): number {
+export function slotOf(prefix: string, name: string): number {
   let hash = 0x811c9dc5;
   for (let at = KIND_AT; at < PREFIX_LENGTH; at++) {
     hash = Math.imul(hash ^ prefix.charCodeAt(at), 0x01000193);

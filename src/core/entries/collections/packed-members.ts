@@ -5,13 +5,21 @@
  * collection's order.
  * A field with a TTL begins with the byte TIMED and its expiry time.
  *
- * Commands work on the string itself. At this size, walking it is quicker than building an index.
+ * Commands work on the string itself. At this size, searching it is quicker than building an index.
  */
 import { type CollectionMember, type End, INLINE_LENGTH } from "./member-entry.ts";
 import { fromDigits, TIME_DIGITS, toDigits } from "./metadata.ts";
 
-/** Every change replicates the whole string, so beyond this, separate entries are cheaper. */
-export const PACKED_MAX = { members: 64, bytes: 2_048 };
+/** Every change replicates the whole string. See ../../engine/collections/DESIGN.md. */
+export const PACKED_MAX = {
+  /** For a hash or set. */
+  members: 512,
+  /** For a list or sorted set. */
+  sortedMembers: 64,
+  /** For a hash with a field TTL. A backup by release 0.9 would drop any further fields. */
+  timedMembers: 64,
+  bytes: 2_048,
+};
 
 const LONG = 0x80;
 /** No length begins with this byte. */
@@ -45,14 +53,19 @@ export class PackedMembers {
 
   get(name: string): string | undefined {
     const { text } = this;
-    for (this.#rewind(); this.#next(); ) {
-      const start = this.#nameStart;
-      if (this.#nameEnd - start !== name.length) continue;
-      // Names often differ only at their end.
-      let at = name.length - 1;
-      while (at >= 0 && text.charCodeAt(start + at) === name.charCodeAt(at)) at--;
-      if (at < 0) return text.slice(this.#valueStart, this.#end);
+    const sought = lengthOf(name) + name;
+    for (let at = text.indexOf(sought); at >= 0; at = text.indexOf(sought, at + 1)) {
+      // These bytes may be part of another name or of a value, which only a walk can tell.
+      if (at < this.#start) this.#rewind();
+      while (this.#end <= at) this.#next();
+      const end = at + sought.length;
+      const isName = this.#nameEnd === end && this.#nameStart === end - name.length;
+      if (isName) return text.slice(this.#valueStart, this.#end);
     }
+    // `set` adds the member here, behind all others.
+    this.#rank = Infinity;
+    this.#start = text.length;
+    this.#end = text.length;
     return undefined;
   }
 
@@ -69,7 +82,7 @@ export class PackedMembers {
       this.rank(this.#order === "score" ? value + name : name);
       this.#end = this.#start;
     }
-    const member = lengthOf(name) + name + lengthOf(value) + value;
+    const member = textOf(name, value);
     this.#splice(expiresAtMs === undefined ? member : timeOf(expiresAtMs) + member);
     return old === undefined;
   }
@@ -96,6 +109,13 @@ export class PackedMembers {
     }
     this.#end = this.#start;
     this.#splice(member);
+  }
+
+  /** Sorts the members by name. None may have a TTL. */
+  sort(compare: (one: string, other: string) => number): void {
+    const members = this.all().sort((one, other) => compare(one.name, other.name));
+    this.#start = 0;
+    this.#splice(members.map(({ name, value }) => textOf(name, value)).join(""));
   }
 
   delete(name: string): boolean {
@@ -157,7 +177,7 @@ export class PackedMembers {
     const size = this.size + (old === undefined ? 1 : 0);
     const bytes = this.bytes + value.length + (old === undefined ? name.length : -old.length);
     const isLong = name.length > INLINE_LENGTH;
-    if (isLong || size > PACKED_MAX.members || bytes > PACKED_MAX.bytes) return false;
+    if (isLong || size > packedSizeMax(this.#order) || bytes > PACKED_MAX.bytes) return false;
     this.size = size;
     this.bytes = bytes;
     return true;
@@ -209,6 +229,15 @@ export class PackedMembers {
     this.#end = at + length;
     return true;
   }
+}
+
+/** How many members may be packed, if none has a TTL. */
+export function packedSizeMax(order: PackedOrder): number {
+  return order === "insertion" ? PACKED_MAX.members : PACKED_MAX.sortedMembers;
+}
+
+function textOf(name: string, value: string): string {
+  return lengthOf(name) + name + lengthOf(value) + value;
 }
 
 function timeOf(expiresAtMs: number): string {

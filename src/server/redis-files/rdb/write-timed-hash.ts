@@ -12,7 +12,7 @@ const LENGTH_MAX = 64;
 
 /** Redis requires the times to ascend, and the fields without a TTL to come last. */
 export function fitsTimedListpack(fields: readonly CollectionMember[]): boolean {
-  if (fields[0]?.expiresAtMs === undefined || fields.length > PACKED_MAX.members) return false;
+  if (fields[0]?.expiresAtMs === undefined || fields.length > PACKED_MAX.timedMembers) return false;
   return fields.every(
     ({ name, value, expiresAtMs = Infinity }, at) =>
       Math.max(name.length, value.length) <= LENGTH_MAX &&

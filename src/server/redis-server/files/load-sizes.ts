@@ -1,8 +1,9 @@
 /** What the records of a load will take in memory, and whether their values are within limits. */
 import { hasIds, hasPositions } from "#base/collection-types.ts";
+import { packedOrderOf } from "#core/engine/types/collection.ts";
 import { isShort } from "#core/entries/collections/member-chunks.ts";
 import { ID_LENGTH, MEMBER_BYTES } from "#core/entries/collections/metadata.ts";
-import { PACKED_MAX } from "#core/entries/collections/packed-members.ts";
+import { PACKED_MAX, packedSizeMax } from "#core/entries/collections/packed-members.ts";
 import { ENTRY_BYTES, EXPIRY_INDEX_BYTES } from "#core/entries/indexed-store.ts";
 import { memberBytes, valueBytesOf } from "../../redis-files/parts.ts";
 import type { MembersRecord, StringRecord } from "../../redis-files/records.ts";
@@ -22,7 +23,10 @@ export function memoryOf(record: StringRecord | MembersRecord): number {
     overhead += hasChunks && isShort(member.value) ? SHARING_BYTES.chunked : MEMBER_BYTES;
     if (member.expiresAtMs !== undefined) overhead += EXPIRY_INDEX_BYTES;
   }
-  const isPacked = !hasChunks && members.length <= PACKED_MAX.members && bytes <= PACKED_MAX.bytes;
+  const hasTtls = members.some(({ expiresAtMs }) => expiresAtMs !== undefined);
+  const sizeMax = hasTtls ? PACKED_MAX.timedMembers : packedSizeMax(packedOrderOf(type));
+  const fits = members.length <= sizeMax && bytes <= PACKED_MAX.bytes;
+  const isPacked = fits && !hasChunks && record.isFirst && record.isLast;
   return (
     keyBytes + ID_LENGTH + bytes + (isPacked ? SHARING_BYTES.packed * members.length : overhead)
   );

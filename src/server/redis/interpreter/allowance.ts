@@ -13,7 +13,7 @@ export function takeAllowanceMs(view: View, timeoutMs: number, lateMs: number): 
   const tally = view.work.scriptTally();
   const { keys, examined } = tally;
   const members = tally.members + tally.longestSearch;
-  const writes = view.writes.items.length + view.work.membersInChunks;
+  const writes = view.writes.items.length + view.work.membersInChunks + tally.packedChanges;
   const earnedMs =
     MS.perMember * members + MS.perKey * keys + MS.perWrite * writes + MS.perExamined * examined;
   // A script can't save up more than it needs to go through all of its data once more.

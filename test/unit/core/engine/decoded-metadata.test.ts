@@ -35,7 +35,7 @@ const COMMANDS = [
   ...["LPOP l", "RPOP l", "LPOP l #", "RPOP l #", "LSET l -1 $", "LINSERT l BEFORE $ $"],
   ...["LREM l -2 $", "LTRIM l 1 #", "LRANGE l 0 -1", "LMOVE l l LEFT RIGHT", "RPOPLPUSH l m"],
   ...["HSET h | # $", "HDEL h | #", "HSETEX h EX 100 FIELDS 1 # $", "HGETALL h", "HSET l # $"],
-  ...["SADD s | #", "SREM s | #", "SMEMBERS s", "ZADD z | # #", "ZPOPMIN z #", "ZRANGE z 0 -1"],
+  ...["SADD s | # $", "SREM s | #", "SMEMBERS s", "ZADD z | # #", "ZPOPMIN z #", "ZRANGE z 0 -1"],
   ...["XTRIM x MAXLEN #", "XDEL x 1-#", "XRANGE x - +", "XGROUP CREATE x g 0 MKSTREAM"],
   ...["XREADGROUP GROUP g c COUNT 2 STREAMS x >", "XACK x g 1-#", "RENAME l m", "RENAME h m"],
   "COPY m l REPLACE",

@@ -1,5 +1,7 @@
 /** The order of small hashes and sets. test/redis/collections compares it with a real Redis. */
 import { expect, test } from "bun:test";
+import type { Entry } from "#core/entries/formats/entry.ts";
+import { storedRecords } from "#server/redis-files/stored-records.ts";
 import { times } from "../../../redis/wire.ts";
 import { RedisLeader } from "./redis-leader.ts";
 
@@ -59,11 +61,29 @@ test.each(["SMEMBERS s", "SINTER s s", "SUNION s", "SDIFF s t", "SORT s BY nosor
   },
 );
 
-test("the order of insertion ends above 64 members, also for a copy", async () => {
-  const names = times(64, (at) => `m${99 - at}`);
+test("500 integers still ascend when their set gains a string", async () => {
+  const numbers = times(500, (at) => at - 200);
+  const lines = `SADD s ${numbers.toReversed().join(" ")}|SADD s a -300 b|SMEMBERS s`;
+  expect(await listed(lines)).toBe(`${numbers.join(" ")} a -300 b`);
+});
+
+test("the order of insertion ends above 512 members, also for a copy", async () => {
+  const names = times(512, (at) => `m${511 - at}`);
   const add = `SADD s ${names.join(" ")}`;
   expect(await listed(`${add}|SMEMBERS s`)).toBe(names.join(" "));
-  const sorted = names.toSorted().join(" ");
-  expect(await listed(`${add} a|SREM s a|SMEMBERS s`)).toBe(sorted);
-  expect(await listed(`${add} a|SREM s a|COPY s t|SMEMBERS t`)).toBe(sorted);
+  const shrink = `${add} a|SREM s a ${names.slice(100).join(" ")}`;
+  const sorted = names.slice(0, 100).sort().join(" ");
+  expect(await listed(`${shrink}|SMEMBERS s`)).toBe(sorted);
+  expect(await listed(`${shrink}|COPY s t|SMEMBERS t`)).toBe(sorted);
+});
+
+test("a save has a set that was once large in the order in which commands list it", async () => {
+  const leader = new RedisLeader();
+  const names = times(100, (at) => `m${at}`);
+  const long = "n".repeat(200);
+  await leader.run(["SADD", "s", long, ...names], ["SREM", "s", long]);
+  const { replica } = leader;
+  expect([...storedRecords(replica, replica.get("s") as Entry, 0)]).toMatchObject([
+    { members: names.sort().map((name) => ({ name })) },
+  ]);
 });

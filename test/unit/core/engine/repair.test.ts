@@ -69,7 +69,7 @@ test("the removal of a chunk that only another voter may have waits too", async 
 });
 
 test("members and chunks that nothing replaces are removed at once", async () => {
-  const { old, page, elect } = await pair([pushed(1, 640), `SADD u0 ${numbers(1, 99).join(" ")}`]);
+  const { old, page, elect } = await pair([pushed(1, 640), `SADD u0 ${numbers(1, 599).join(" ")}`]);
   await old.play(["LPOP l0 200", "RPOP l0 200", "SREM u0 5"]);
   const between = old.leader.sequence;
   await old.play(["LPOP l0", "SREM u0 6"]);
@@ -77,7 +77,7 @@ test("members and chunks that nothing replaces are removed at once", async () =>
   const { ask } = elect().winner;
   // Only the old tail returns, and the chunks in which the pops ended.
   const expected = [...numbers(193, 448), ...numbers(577, 640)];
-  expect([await elementsOf(ask, "l0"), await ask("SCARD u0")]).toEqual([expected, ":98\r\n"]);
+  expect([await elementsOf(ask, "l0"), await ask("SCARD u0")]).toEqual([expected, ":598\r\n"]);
 });
 
 test.each([

@@ -77,6 +77,21 @@ test("a script earns time for each different search of one list", async () => {
   expect(earned).toEqual([true, true, true, false]);
 });
 
+test("a script earns the time of a write for each member that it changes in a packed set", () => {
+  const keys = times(20, (at) => `set${at}`);
+  const view = viewOf(new ViewLeader(), keys);
+  view.work.scriptTally();
+  const names = ELEMENTS.slice(0, 500);
+  const earnedMsBy = (change: (set: MemberSet, name: string) => void) => {
+    for (const key of keys) for (const name of names) change(new MemberSet(view, key), name);
+    return takeAllowanceMs(view, 5_000, 0);
+  };
+  expect(earnedMsBy((set, name) => set.add(name))).toBeWithin(1_500, 2_300);
+  const rewrite = (set: MemberSet, name: string) => set.set(name, "");
+  earnedMsBy(rewrite);
+  expect(earnedMsBy(rewrite)).toBe(0);
+});
+
 test("a trim removes members if the fewer others are too large to copy", async () => {
   const leader = new ViewLeader();
   const large = times(100, () => "x".repeat(10_000));

@@ -88,6 +88,8 @@ function fill(numbers: readonly number[]): Line[] {
   return [
     ...[all("MSET", "key# 1"), all("MSET", "gone# 1"), all("DEL", "gone#")],
     ...[all("HSET hash", "# 1"), all("SADD set", "#"), all("RPUSH list", "#")],
+    // A long name unpacks them at the small size too.
+    ...[`HSET hash ${"n".repeat(200)} 1`, `SADD set ${"n".repeat(200)}`],
     ...[all("ZADD zset", "# #"), all("PFADD counter", "#"), all("GEOADD places", "10.0# 10 #")],
     `APPEND text ${"x".repeat((CHUNK_BYTES / 4) * numbers.length)}`,
     // Only a few members are left among the tombstones, with names too long for a single page.

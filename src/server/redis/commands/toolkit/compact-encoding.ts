@@ -15,11 +15,12 @@ export function compactEncodingOf(collection: Collection): string | undefined {
   if (size > FIELDS_OR_INTEGERS_MAX) return undefined;
   let [hasOnlyIntegers, hasTtl] = [type === "set", false];
   for (let rank = 0; rank < collection.length; rank++) {
-    const { name, expiresAtMs } = collection.at(rank, false);
+    const { name, value, expiresAtMs } = collection.at(rank, false);
     hasOnlyIntegers &&= isInteger(name);
     hasTtl ||= expiresAtMs !== undefined;
     if (size > MEMBERS_MAX && type !== "hash" && !hasOnlyIntegers) return undefined;
-    if (Math.max(name.length, collection.lengthOf(name) ?? 0) > MEMBER_BYTES_MAX) return undefined;
+    const valueLength = collection.isPacked ? value.length : (collection.lengthOf(name) ?? 0);
+    if (Math.max(name.length, valueLength) > MEMBER_BYTES_MAX) return undefined;
   }
   return hasOnlyIntegers ? "intset" : hasTtl ? "listpackex" : "listpack";
 }
