@@ -167,6 +167,7 @@ export const EXTENDED = [
   "test/redis/files/restores.test.ts",
   "test/redis/files/switching.test.ts",
   "test/redis/functions.test.ts",
+  "test/redis/near-limit/near-limit.test.ts",
   "test/redis/notifications.test.ts",
   "test/redis/overload.test.ts",
   "test/redis/shortcuts.test.ts",

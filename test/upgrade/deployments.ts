@@ -48,8 +48,12 @@ export function singleOf(env: Env = {}): Fleet {
 }
 
 /** The same nodes under `kvnode redis-server`. */
-export function underRedisServer({ places }: Fleet, appendonly: "yes" | "no"): Fleet {
-  const redisFlags = ["--bind", "127.0.0.1", "--appendonly", appendonly];
+export function underRedisServer(
+  { places }: Fleet,
+  appendonly: "yes" | "no",
+  flags: readonly string[] = [],
+): Fleet {
+  const redisFlags = ["--bind", "127.0.0.1", "--appendonly", appendonly, ...flags];
   return newFleet(places.map((place) => ({ ...place, redisFlags })));
 }
 

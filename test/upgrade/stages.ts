@@ -4,7 +4,7 @@
  */
 import { expect } from "bun:test";
 import { type Line, Wire } from "../redis/wire.ts";
-import { type Dump, dumpServer } from "../support/data/redis-dataset.ts";
+import { type DumpedKey, dumpServer } from "../support/data/redis-dataset.ts";
 import { untilStatus } from "../support/http/until-answer.ts";
 import { untilReplicated } from "../support/http/until-replicated.ts";
 import { type Server, start } from "../support/processes/beside-files.ts";
@@ -93,7 +93,7 @@ async function keysAt({ url }: Place, database: number): Promise<string[]> {
   );
 }
 
-function withErrors({ type, expiresAtMs, value }: Dump["keys"][string], errorMs: number) {
+export function withErrors({ type, expiresAtMs, value }: DumpedKey, errorMs = CLOCK_ERROR_MS) {
   const errorsMs: Record<string, number> = { hash: errorMs, stream: errorMs + DELIVERY_ERROR_MS };
   return { type, expiresAtMs: near(expiresAtMs, errorMs), value: near(value, errorsMs[type] ?? 0) };
 }

@@ -1,0 +1,196 @@
+/** The changes that an application makes to its data. None takes the live data into the margin. */
+import { type Random, randomBelow } from "#base/random.ts";
+import { chance, pick } from "../../simulation/draw.ts";
+import { DATABASES, type Keyspace, NAMES } from "./keyspace.ts";
+import {
+  bytesOf,
+  COLLECTIONS,
+  drawSeries,
+  entriesOf,
+  keyOf,
+  keysOf,
+  membersOf,
+  type Series,
+  split,
+  type Words,
+} from "./series.ts";
+
+export interface Change {
+  /** For the report of a failure. */
+  readonly text: string;
+  readonly database: number;
+  readonly commands: readonly Words[];
+  /** It is a flush of more keys than a transaction may write. */
+  readonly needsOwnRequest?: boolean;
+}
+
+/** Records the change in the keyspace, and returns it. Returns nothing if it is impossible now. */
+type Draw = (keyspace: Keyspace, random: Random) => Change | undefined;
+
+/** In the year 2100. */
+const FAR_MS = 4_102_444_800_000;
+/** Below what one request may write in a full node; see docs/reference/limits.md. */
+const ATOMIC_ENTRIES_MAX = 50_000;
+/** These keep a sequence quick. */
+const RENAMED_KEYS_MAX = 2_000;
+const ADDED_MEMBERS_MAX = 5_000;
+
+export function describeSeries(series: Series): string {
+  const { database, name, keys, type, first, end, valueBytes, hasTtl } = series;
+  const size = type === "string" ? `${valueBytes} B` : `${end - first} × ${valueBytes} B`;
+  return `${name} in db ${database} (${keys} × ${type} of ${size}${hasTtl ? ", TTL" : ""})`;
+}
+
+function changeOf(verb: string, series: Series, commands: readonly Words[]): Change {
+  return { text: `${verb} ${describeSeries(series)}`, database: series.database, commands };
+}
+
+/** Writes the series over the old one, whose place it takes. */
+export function store(series: Series, old: Series | undefined, random: Random): Change {
+  const { type, hasTtl, generation } = series;
+  const expiry = `${FAR_MS + generation}`;
+  // A string simply overwrites a key of any type.
+  const doomed = (old ? keysOf(old) : []).slice(type === "string" ? series.keys : 0);
+  const deletes = split(["DEL"], doomed, (key) => [key]);
+  const verb = old ? `replace ${describeSeries(old)} with` : "fill";
+  if (type === "string") {
+    const pairs = membersOf(series, 0, series.keys).map(([at, it]) => [keyOf(series, at), it]);
+    const sets =
+      hasTtl || (series.keys < 5_000 && chance(random, 1 / 2))
+        ? pairs.map((pair) => ["SET", ...pair, ...(hasTtl ? ["PXAT", expiry] : [])])
+        : split(["MSET"], pairs, (pair) => pair);
+    return changeOf(verb, series, [...deletes, ...sets]);
+  }
+  const members = membersOf(series, 0, series.end);
+  const adds = keysOf(series).flatMap((key) => [
+    ...COLLECTIONS[type].add(key, members),
+    ...(hasTtl ? [["PEXPIREAT", key, expiry]] : []),
+  ]);
+  return changeOf(verb, series, [...deletes, ...adds]);
+}
+
+export function drawPlace(keyspace: Keyspace, random: Random) {
+  const place = { database: pick(random, DATABASES), name: pick(random, NAMES) };
+  return { ...place, generation: keyspace.nextGeneration(), hasTtl: chance(random, 1 / 3) };
+}
+
+/** Larger series are likelier, because they leave more to reclaim. */
+export function drawLive(keyspace: Keyspace, random: Random): Series | undefined {
+  const { live } = keyspace;
+  if (live.length === 0) return undefined;
+  const sizeOf = pick(random, [bytesOf, entriesOf]);
+  const largest = live.reduce((one, other) => (sizeOf(other) > sizeOf(one) ? other : one));
+  return chance(random, 2 / 3) ? largest : pick(random, live);
+}
+
+function fillAt(place: ReturnType<typeof drawPlace>, keyspace: Keyspace, random: Random) {
+  const old = keyspace.at(place.database, place.name);
+  const share = pick(random, [1, 1, 1, 1, 0.7, 0.2, 0.02]);
+  const bytes = share * (keyspace.roomBytes + (old ? bytesOf(old) : 0));
+  const series = drawSeries(random, place, keyspace.drawRoom(bytes, random));
+  if (series.keys <= 0) return undefined;
+  keyspace.put(series);
+  return store(series, old, random);
+}
+
+export function remove(series: Series, keyspace: Keyspace, random: Random): Change {
+  const command = pick(random, ["DEL", "UNLINK"]);
+  const commands = split([command], keysOf(series), (key) => [key]);
+  keyspace.remove(series);
+  return changeOf(command, series, commands);
+}
+
+/** Without a database, it flushes all. */
+export function flush(database: number | undefined, keyspace: Keyspace, random: Random): Change {
+  const flushed = keyspace.live.filter((it) => database === undefined || it.database === database);
+  const keys = flushed.reduce((sum, series) => sum + series.keys, 0);
+  const name = database === undefined ? "FLUSHALL" : "FLUSHDB";
+  const words = [name, ...pick(random, [[], [], ["ASYNC"], ["SYNC"]])];
+  for (const series of flushed.toSorted((one, other) => entriesOf(one) - entriesOf(other))) {
+    keyspace.remove(series);
+  }
+  return {
+    text: `${words.join(" ")} in db ${database ?? 0} (${keys} keys)`,
+    database: database ?? 0,
+    commands: [words],
+    needsOwnRequest: keys > ATOMIC_ENTRIES_MAX,
+  };
+}
+
+export function expire(series: Series, keyspace: Keyspace, ttlMs: number): Change {
+  const commands = keysOf(series).map((key) => ["PEXPIRE", key, `${ttlMs}`]);
+  keyspace.remove(series);
+  return changeOf(`expire in ${ttlMs} ms`, series, commands);
+}
+
+/** Lets a change choose one of the live series. */
+function ofLive(draw: (series: Series, ...others: Parameters<Draw>) => Change | undefined): Draw {
+  return (keyspace, random) => {
+    const series = drawLive(keyspace, random);
+    return series && draw(series, keyspace, random);
+  };
+}
+
+export const REMOVALS: Record<string, { weight: number; draw: Draw }> = {
+  delete: { weight: 2, draw: ofLive(remove) },
+  "flush a database": {
+    weight: 5,
+    draw: ofLive(({ database }, ...rest) => flush(database, ...rest)),
+  },
+  "flush all": { weight: 1, draw: (keyspace, random) => flush(undefined, keyspace, random) },
+  trim: {
+    weight: 1,
+    draw: ofLive((series, keyspace, random) => {
+      const { type, first, end } = series;
+      const count = Math.min(randomBelow(random, end - first), ATOMIC_ENTRIES_MAX);
+      if (type === "string" || count === 0) return undefined;
+      const members = membersOf(series, first, first + count);
+      const trim = (key: string) => COLLECTIONS[type].trim(key, members, end - first - count);
+      keyspace.put({ ...series, first: first + count });
+      return changeOf(`trim ${count} members of`, series, keysOf(series).flatMap(trim));
+    }),
+  },
+};
+
+export const CHANGES: typeof REMOVALS = {
+  ...REMOVALS,
+  fill: {
+    weight: 12,
+    draw: (keyspace, random) => fillAt(drawPlace(keyspace, random), keyspace, random),
+  },
+  replace: {
+    weight: 4,
+    draw: ofLive(({ database, name }, keyspace, random) =>
+      fillAt({ ...drawPlace(keyspace, random), database, name }, keyspace, random),
+    ),
+  },
+  grow: {
+    weight: 2,
+    draw: ofLive((series, keyspace, random) => {
+      const { type, keys, end } = series;
+      const grown = { ...series, end: end + pick(random, [1, 1, 60, 500, end]) };
+      const added = keys * (grown.end - end);
+      const fits =
+        added <= ADDED_MEMBERS_MAX && bytesOf(grown) - bytesOf(series) <= keyspace.roomBytes;
+      if (type === "string" || !fits) return undefined;
+      const members = membersOf(series, end, grown.end);
+      const add = (key: string) => COLLECTIONS[type].add(key, members);
+      keyspace.put(grown);
+      return changeOf(`add ${members.length} members to`, series, keysOf(series).flatMap(add));
+    }),
+  },
+  rename: {
+    weight: 1,
+    draw: ofLive((series, keyspace, random) => {
+      const renamed = { ...series, name: pick(random, NAMES) };
+      if (renamed.name === series.name || series.keys > RENAMED_KEYS_MAX) return undefined;
+      const old = keyspace.at(series.database, renamed.name);
+      const deletes = split(["DEL"], (old ? keysOf(old) : []).slice(series.keys), (key) => [key]);
+      const renames = keysOf(series).map((key, at) => ["RENAME", key, keyOf(renamed, at)]);
+      keyspace.remove(series);
+      keyspace.put(renamed);
+      const verb = `rename to ${old ? describeSeries(old) : renamed.name}:`;
+      return changeOf(verb, series, [...deletes, ...renames]);
+    }),
+  },
+};

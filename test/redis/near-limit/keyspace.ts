@@ -1,0 +1,96 @@
+/** What a sequence has stored. It decides what still fits, and which keys are worth reading. */
+import { type Random, randomBelow } from "#base/random.ts";
+import { chance, pick } from "../../simulation/draw.ts";
+import { bytesOf, keyOf, type Room, type Series } from "./series.ts";
+import type { Setup } from "./setup.ts";
+
+export const DATABASES = [0, 1, 9];
+/** They are few, so that new keys often have the names of deleted ones. */
+export const NAMES = ["a", "b", "c"];
+
+/** The live data stays below this share of `maxmemory`. The rest is the margin. */
+const LIVE_SHARE = 0.85;
+/** Readers look at this many of the series that have changed last. */
+const RECENT = 6;
+/** Enough for a collection that is too large to be packed. */
+const FEW_ENTRIES = 700;
+/** What the shortest string takes. */
+const ENTRY_BYTES_MIN = 90;
+
+/** A key that exists, or that did. */
+export interface Probe {
+  readonly database: number;
+  readonly key: string;
+}
+
+export class Keyspace {
+  readonly #setup: Setup;
+  #live: Series[] = [];
+  readonly #changed: Series[] = [];
+  #manyLeft: number;
+  #generation = 10;
+
+  constructor(setup: Setup) {
+    this.#setup = setup;
+    this.#manyLeft = setup.many.series;
+  }
+
+  get live(): readonly Series[] {
+    return this.#live;
+  }
+
+  get bytes(): number {
+    return this.#live.reduce((sum, series) => sum + bytesOf(series), 0);
+  }
+
+  /** What may be added without touching the margin. */
+  get roomBytes(): number {
+    return LIVE_SHARE * this.#setup.maxmemory - this.bytes;
+  }
+
+  /** Strings and members take most of a sequence's time, so only a few series have many. */
+  drawRoom(bytes: number, random: Random): Room {
+    const { many, stringShare } = this.#setup;
+    const mayHaveMany = this.#manyLeft > 0 && bytes >= many.entries * ENTRY_BYTES_MIN;
+    if (mayHaveMany && chance(random, 2 / 3)) {
+      this.#manyLeft -= 1;
+      return { bytes, stringShare, entries: many.entries, reaches: "entries" };
+    }
+    const reaches = pick(random, ["bytes", "bytes", "either"] as const);
+    return { bytes, stringShare, entries: FEW_ENTRIES, reaches };
+  }
+
+  /** The series that have changed last, whether or not they still exist. */
+  get recent(): readonly Series[] {
+    return this.#changed.slice(-RECENT);
+  }
+
+  nextGeneration(): number {
+    return this.#generation++;
+  }
+
+  at(database: number, name: string): Series | undefined {
+    return this.#live.find((series) => series.database === database && series.name === name);
+  }
+
+  /** Replaces any series of the same name. */
+  put(series: Series): void {
+    const old = this.at(series.database, series.name);
+    if (old !== undefined) this.remove(old);
+    this.#live.push(series);
+    this.#changed.push(series);
+  }
+
+  remove(series: Series): void {
+    this.#live = this.#live.filter((other) => other !== series);
+    this.#changed.push(series);
+  }
+
+  /** The first key, the last one and another of each live or recent series. */
+  probes(random: Random): Probe[] {
+    return [...new Set([...this.recent.toReversed(), ...this.#live])].flatMap((series) => {
+      const indexes = new Set([series.keys - 1, randomBelow(random, series.keys), 0]);
+      return [...indexes].map((at) => ({ database: series.database, key: keyOf(series, at) }));
+    });
+  }
+}

@@ -1,0 +1,42 @@
+/**
+ * Redis is the oracle for an application whose data comes and goes near the memory limit. SEEDS
+ * chooses the sequences, as in `SEEDS=7,100-299`. See docs/develop/tests.md.
+ */
+import { test } from "bun:test";
+import { KVNODE_COMMAND } from "../../support/processes/kvnode-process.ts";
+import { hasReference } from "../../support/processes/references.ts";
+import { hasLinux } from "../../support/runner/needs.ts";
+import { SEED } from "../../support/runner/seed.ts";
+import { byTier } from "../../support/runner/tier.ts";
+import { useFleets } from "../../upgrade/deployments.ts";
+import { times } from "../wire.ts";
+import { Sequence } from "./sequence.ts";
+
+useFleets();
+
+function seedsIn(list: string): number[] {
+  return list.split(",").flatMap((part) => {
+    const [, first, last = first] = /^(\d+)(?:-(\d+))?$/.exec(part) ?? [];
+    const count = Number(last) - Number(first) + 1;
+    if (count > 0) return times(count, (at) => Number(first) + at);
+    throw new Error("Set SEEDS to numbers and ranges, such as SEEDS=7,100-299.");
+  });
+}
+
+/** Each push runs three seeds that fail on release 0.9 in different ways, and one of a group. */
+const DEFAULT_SEEDS = byTier({ all: "37,52,116,231", long: `${SEED}-${SEED + 99}` });
+const SEEDS = seedsIn(process.env.SEEDS ?? DEFAULT_SEEDS);
+const canRun = hasReference() && hasLinux("/proc");
+
+test.if(canRun).each(SEEDS)(
+  "data that fits is neither evicted nor refused, and reads as in Redis (seed %d)",
+  async (seed) => {
+    const failure = await Sequence.play(seed, KVNODE_COMMAND);
+    if (failure === undefined) return;
+    const { KVNODE_BINARY } = process.env;
+    const variables = `${KVNODE_BINARY ? `KVNODE_BINARY=${KVNODE_BINARY} ` : ""}SEEDS=${seed}`;
+    const repeat = `${variables} npx bun test ./test/redis/near-limit/near-limit.test.ts`;
+    process.stderr.write(`Seed ${seed}: ${failure.history}\nTo repeat it: ${repeat}\n`);
+    throw failure.error;
+  },
+);

@@ -1,0 +1,266 @@
+/** Every kind of reader. Each starts at once, because background work soon hides a stale key. */
+import { expect } from "bun:test";
+import { copyFileSync, rmSync } from "node:fs";
+import { join } from "node:path";
+import { dumpServer, runCommands } from "../../support/data/redis-dataset.ts";
+import { call } from "../../support/http/call.ts";
+import { EventReader } from "../../support/http/event-stream.ts";
+import { HOST } from "../../support/processes/free-port.ts";
+import { runKvnode } from "../../support/processes/kvnode-process.ts";
+import { REFERENCES } from "../../support/processes/references.ts";
+import { newDirectory } from "../../upgrade/deployments.ts";
+import type { Place } from "../../upgrade/fleet.ts";
+import { withErrors } from "../../upgrade/stages.ts";
+import { DATABASES, type Probe } from "./keyspace.ts";
+import { expectOutline, type Item, outlineAt, outlineOf } from "./outlines.ts";
+import type { Sequence } from "./sequence.ts";
+import { bytesOf, keyOf } from "./series.ts";
+import { type Servers, startRedis } from "./servers.ts";
+import { MIB } from "./setup.ts";
+import { itemsIn } from "./watcher.ts";
+
+export interface Reading extends Pick<Sequence, "servers" | "keyspace" | "command"> {
+  readonly node: Place;
+  /** Recently changed keys come first. */
+  readonly probes: readonly Probe[];
+  /** That of the last change. */
+  readonly database: number;
+}
+
+interface Reader {
+  readonly weight: number;
+  /** It reads the node's own replica. */
+  readonly isLocal?: boolean;
+  /** It needs one of the few slots for backups, which a stalled client may hold. */
+  readonly isCopy?: boolean;
+  readonly needsSingleNode?: boolean;
+  read(reading: Reading): Promise<void>;
+}
+
+/** Below what one request may read. The copies compare larger collections. */
+const DUMPED_BYTES_MAX = 7 * MIB;
+/** Each of these probes may wait for its timeout. */
+const WAITING_PROBES = 6;
+const PAGE = 1_000;
+
+const PROBING_SCRIPT = `return {
+  redis.call('TYPE', KEYS[1]), redis.call('EXISTS', ARGV[1]), redis.call('DBSIZE') }`;
+
+function compareAtProbes(linesOf: (key: string) => (string | string[])[], count?: number) {
+  return ({ servers, node, probes }: Reading) => {
+    const chosen = probes.slice(0, count);
+    const lines = chosen.flatMap(({ database, key }) => [`SELECT ${database}`, ...linesOf(key)]);
+    return servers.expectSameReplies(node, [lines]);
+  };
+}
+
+async function compareOverHttp(query: string, { servers, node, probes }: Reading) {
+  const compare = async ({ database, key }: Probe) => {
+    const url = `${node.url}/kv/${key}?db=${database}&${query}`;
+    const { status, body, text } = await call("GET", url);
+    expect([200, 404], text).toContain(status);
+    const outline = outlineOf(status === 200 ? [body] : []);
+    expectOutline(`GET ${url}`, outline, await outlineAt(servers.redis.port, database, key));
+  };
+  await Promise.all(probes.slice(0, WAITING_PROBES).map(compare));
+}
+
+/** `list` resolves to the names of all keys in the database. */
+async function compareNames(name: string, reading: Reading, list: () => Promise<string[]>) {
+  const { servers, database } = reading;
+  const named = (keys: string[]) => new Map(keys.map((key) => [key, "listed"]));
+  const actual = await list();
+  const expected = await askIn<string[]>(servers.redis.port, database, "KEYS", "*");
+  expectOutline(name, named(actual), named(expected));
+  expect(actual.length, `the keys of ${name}, with repeats`).toBe(expected.length);
+}
+
+async function askIn<T>(port: number, database: number, ...words: (string | number)[]) {
+  return (await runCommands(port, [["SELECT", database], words]))[1] as T;
+}
+
+/** Another Redis loads `dump.rdb` from the directory. Its digest covers every value and member. */
+export async function expectRdb(
+  name: string,
+  directory: string,
+  servers: Servers,
+  digest?: unknown,
+) {
+  await using loaded = await startRedis(directory);
+  rmSync(directory, { recursive: true });
+  const actual = await loaded.ask("DEBUG DIGEST");
+  if (actual === (digest ?? (await servers.redis.ask("DEBUG DIGEST")))) return;
+  for (const database of digest === undefined ? DATABASES : []) {
+    const expected = await outlineAt(servers.redis.port, database);
+    expectOutline(name, await outlineAt(loaded.port, database), expected);
+  }
+  throw new Error(`${name} differs from Redis in its digest`);
+}
+
+export function copyOfSave({ env }: Place): string {
+  const directory = newDirectory();
+  copyFileSync(join(env.DATA_DIR!, "dump.rdb"), join(directory, "dump.rdb"));
+  return directory;
+}
+
+/** Runs a program that writes an RDB file to the path after its arguments. */
+async function compareOutput(name: string, servers: Servers, command: readonly string[]) {
+  const directory = newDirectory();
+  const { code, stderr } = await runKvnode([join(directory, "dump.rdb")], { command });
+  expect(code, stderr).toBe(0);
+  await expectRdb(name, directory, servers);
+}
+
+/** See src/core/contracts/api/backup.ts. */
+interface BackupLine extends Item {
+  readonly db?: number;
+  readonly id?: string;
+  readonly in?: string;
+}
+
+/** Nothing is written meanwhile, so even a line that a later one overrides must be current. */
+async function compareBackup(query: string, { servers, node }: Reading): Promise<void> {
+  const { status, text } = await call("GET", `${node.url}/backup${query}`);
+  expect(status, text.slice(0, 300)).toBe(200);
+  const lines: BackupLine[] = JSON.parse(`[${text.trim().replaceAll("\n", ",")}]`);
+  expect(lines.at(-1)).toHaveProperty("sha256");
+  const members = Map.groupBy(lines, (line) => ("member" in line ? line.in : undefined));
+  const stored = lines.filter((line) => "key" in line && ("value" in line || "type" in line));
+  for (const database of DATABASES) {
+    const items = stored
+      .filter(({ db = 0 }) => db === database)
+      .map((line) => ({ ...line, size: members.get(line.id)?.length ?? 0 }));
+    expectOutline("a backup", outlineOf(items), await outlineAt(servers.redis.port, database));
+  }
+  for (const { id } of stored) members.delete(id);
+  members.delete(undefined);
+  if (members.size > 0) throw new Error(`a backup has members of ${members.size} deleted keys`);
+}
+
+export const READERS: Record<string, Reader> = {
+  "plain reads": {
+    weight: 2,
+    read: compareAtProbes((key) => [`TYPE ${key}`, `MGET ${key}`, `HGET ${key} f0`, `LLEN ${key}`]),
+  },
+  "whole values": {
+    weight: 2,
+    async read({ servers, keyspace, node }) {
+      const small = keyspace.live.filter((it) => bytesOf(it) / it.keys <= DUMPED_BYTES_MAX);
+      const keysIn = async (database: number) =>
+        small
+          .filter((series) => series.database === database)
+          .map((series) => keyOf(series, series.keys - 1));
+      const { keys } = await dumpServer(node.redisPort, { all: true }, keysIn);
+      const expected = await dumpServer(servers.redis.port, { all: true }, keysIn);
+      for (const [name, key] of Object.entries(expected.keys)) {
+        const { expiresAtMs } = withErrors(key);
+        expect(keys[name]?.expiresAtMs, `the expiry time of ${name}`).toEqual(expiresAtMs);
+        expect(Bun.deepEquals(keys[name]?.value, key.value), `${name} equals Redis's`).toBeTrue();
+      }
+    },
+  },
+  "blocking reads": {
+    weight: 2,
+    read: compareAtProbes(
+      (key) => [`BLMOVE ${key} ${key} LEFT RIGHT 0.005`, `XREAD COUNT 2 BLOCK 5 STREAMS ${key} 0`],
+      WAITING_PROBES,
+    ),
+  },
+  scripts: { weight: 2, read: compareAtProbes((key) => [["EVAL", PROBING_SCRIPT, "1", key, key]]) },
+  "HTTP reads": { weight: 1, read: (reading) => compareOverHttp("level=linearizable", reading) },
+  "local reads": { weight: 1, isLocal: true, read: (it) => compareOverHttp("level=local", it) },
+  "waiting reads": { weight: 3, isLocal: true, read: (it) => compareOverHttp("wait=20ms", it) },
+  KEYS: {
+    weight: 1,
+    read: (it) =>
+      compareNames("KEYS", it, () => askIn(it.node.redisPort, it.database, "KEYS", "*")),
+  },
+  SCAN: {
+    weight: 1,
+    read: (reading) =>
+      compareNames("SCAN", reading, async () => {
+        const { node, database } = reading;
+        const pages: [cursor: string, keys: string[]][] = [];
+        do {
+          const cursor = pages.at(-1)?.[0] ?? 0;
+          pages.push(await askIn(node.redisPort, database, "SCAN", cursor, "COUNT", 5 * PAGE));
+        } while (pages.at(-1)?.[0] !== "0");
+        return pages.flatMap(([, keys]) => keys);
+      }),
+  },
+  "an HTTP listing": {
+    weight: 1,
+    isLocal: true,
+    read: (reading) =>
+      compareNames("GET /kv", reading, async () => {
+        const url = `${reading.node.url}/kv?db=${reading.database}&limit=${PAGE}`;
+        const pages: { items: Item[]; next: string | null }[] = [];
+        do {
+          const after = pages.length > 0 ? `&after=${pages.at(-1)?.next}` : "";
+          const { status, body, text } = await call("GET", url + after);
+          expect(status, text.slice(0, 300)).toBe(200);
+          pages.push(body);
+        } while (pages.at(-1)?.next !== null);
+        return pages.flatMap(({ items }) => items.map(({ key }) => key));
+      }),
+  },
+  RANDOMKEY: {
+    weight: 1,
+    async read({ servers: { redis }, node, database }) {
+      const key = await askIn<string | null>(node.redisPort, database, "RANDOMKEY");
+      const check = key === null ? ["DBSIZE"] : ["EXISTS", key];
+      const what = `Redis's ${check[0]}, after RANDOMKEY has returned ${key}`;
+      expect(await askIn<number>(redis.port, database, ...check), what).toBe(key === null ? 0 : 1);
+    },
+  },
+  DBSIZE: { weight: 1, read: compareAtProbes(() => ["DBSIZE"], WAITING_PROBES) },
+  "INFO keyspace": {
+    weight: 2,
+    isLocal: true,
+    async read({ servers, node }) {
+      const replies = await servers.send(node, [["INFO keyspace"]]);
+      const [actual, expected] = replies.map((it) => `${it}`.match(/db\d+:keys=\d+,expires=\d+/g));
+      expect(actual, "INFO keyspace").toEqual(expected);
+    },
+  },
+  "a new watch": {
+    weight: 2,
+    isLocal: true,
+    async read({ servers, node, database }) {
+      const reader = new EventReader(`${node.url}/watch?db=${database}`);
+      const events = await reader.upTo("caught-up").finally(() => reader.close());
+      const puts = events.flatMap(itemsIn).filter((it) => "value" in it || "type" in it);
+      expectOutline("a new watch", outlineOf(puts), await outlineAt(servers.redis.port, database));
+    },
+  },
+  "a backup": { weight: 3, isCopy: true, read: (reading) => compareBackup("", reading) },
+  "a local backup": {
+    weight: 1,
+    isLocal: true,
+    isCopy: true,
+    read: (reading) => compareBackup("?level=local", reading),
+  },
+  "an export": {
+    weight: 1,
+    isCopy: true,
+    read: ({ servers, node, command }) =>
+      compareOutput("an export", servers, [...command, "export", "--node", node.url]),
+  },
+  "redis-cli --rdb": {
+    weight: 1,
+    isCopy: true,
+    read({ servers, node }) {
+      const cli = REFERENCES["Redis 7.4"].program.replace(/server$/, "cli");
+      const command = [cli, "-h", HOST, "-p", `${node.redisPort}`, "--rdb"];
+      return compareOutput("a download", servers, command);
+    },
+  },
+  SAVE: {
+    weight: 2,
+    needsSingleNode: true,
+    async read({ servers, node }) {
+      await runCommands(node.redisPort, [["SAVE"]]);
+      await expectRdb("a save", copyOfSave(node), servers);
+    },
+  },
+};

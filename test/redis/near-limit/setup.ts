@@ -1,0 +1,54 @@
+/** The deployment, the eviction policy and the sizes of one seed. */
+import type { Random } from "#base/random.ts";
+import { pick } from "../../simulation/draw.ts";
+
+export const MIB = 1024 ** 2;
+
+const POLICIES = ["noeviction", "allkeys-lru", "volatile-lru", "volatile-ttl"] as const;
+
+export const PERSISTENCE = {
+  appendonly: ["--appendonly", "yes", "--save", ""],
+  "save rules": ["--appendonly", "no", "--save", "3600 1"],
+  "no persistence": ["--appendonly", "no", "--save", ""],
+};
+
+/** The smallest container that the docs allow, with the default share for the process. */
+const SMALL = { containerBytes: 256 * MIB, processBytes: 179 * MIB, steps: 20 };
+/** The first column of the table in docs/reference/limits.md, with data up to its limit. */
+const LARGE = { containerBytes: 384 * MIB, processBytes: 256 * MIB, steps: 12 };
+/** It shares no factor with the number of policies and deployments, so each gets large seeds. */
+const LARGE_EVERY = 25;
+
+export interface Setup {
+  readonly isGroup: boolean;
+  readonly policy: (typeof POLICIES)[number];
+  readonly persistence: keyof typeof PERSISTENCE;
+  readonly maxmemory: number;
+  /** MAX_MEMORY of a single node. A member derives its own from `maxmemory`. */
+  readonly processBytes: number;
+  readonly containerBytes: number;
+  readonly steps: number;
+  /** The share of the series that are strings. A seed that favors a kind goes further with it. */
+  readonly stringShare: number;
+  /** How many series have many strings or members. A flush of that many keys needs a sweep. */
+  readonly many: { readonly series: number; readonly entries: number };
+}
+
+/** Any twelve consecutive seeds have each policy twice on a single node, and once on a group. */
+export function setupOf(seed: number, random: Random): Setup {
+  const isGroup = seed % 3 === 0;
+  const policy = POLICIES[seed % POLICIES.length]!;
+  const kinds = Object.keys(PERSISTENCE) as Setup["persistence"][];
+  const persistence = isGroup ? "appendonly" : pick(random, kinds);
+  const common = { isGroup, policy, persistence, stringShare: pick(random, [0.2, 0.6, 1]) };
+  if (seed % LARGE_EVERY === 0) {
+    const many = { series: 1, entries: isGroup ? 50_000 : 150_000 };
+    return { ...common, ...LARGE, maxmemory: 100 * MIB, many };
+  }
+  const many = { series: isGroup ? 1 : 2, entries: 21_000 };
+  return { ...common, ...SMALL, maxmemory: pick(random, [3, 4, 6]) * MIB, many };
+}
+
+export function describeSetup({ isGroup, policy, persistence, maxmemory }: Setup): string {
+  return `${isGroup ? "a group" : "one node"}, ${maxmemory / MIB} MiB, ${policy}, ${persistence}`;
+}
