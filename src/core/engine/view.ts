@@ -28,12 +28,14 @@ import type { Piece } from "../entries/formats/json-string.ts";
 import type { PresentValue } from "../entries/formats/value.ts";
 import { databaseOf } from "../entries/keys/databases.ts";
 import { isInternal } from "../entries/keys/internal-keys.ts";
+import type { Replica } from "../entries/replica.ts";
 import { ByKey } from "./by-key.ts";
 import { CheckedKeys } from "./checked-keys.ts";
 import { DecodedMetadata } from "./collections/decoded-metadata.ts";
 import type { MemberOrder } from "./collections/member-order.ts";
 import { PendingMembers } from "./collections/pending-members.ts";
 import type { Draft } from "./draft.ts";
+import { withHiddenKeys } from "./flush/bug-effects.ts";
 import type { EventSink, RequestEvents } from "./key-events.ts";
 import { KeyListing } from "./key-listing.ts";
 import type { Polls } from "./polls.ts";
@@ -376,7 +378,7 @@ export class View {
   /** The value that the replica has for this key, which must exist. */
   storedBytes(key: string): TextBytes {
     this.checked.check(key);
-    return valueBytesIn(this.#source.replica.peek(key) as BodyBytes);
+    return valueBytesIn(this.#keys.peek(key) as BodyBytes);
   }
 
   /** The pieces of a large JSON string. The replica remembers what `divide` returns. */
@@ -475,13 +477,19 @@ export class View {
     return this.#written(key);
   }
 
+  get #keys(): Pick<Replica, "get" | "outline" | "peek"> {
+    const { replica } = this.#source;
+    if (INJECTED_BUG === "flush-unhidden") return withHiddenKeys(replica);
+    return replica;
+  }
+
   #written(key: string): Write | undefined {
     return this.#writes.get(key) ?? this.#earlier?.get(key);
   }
 
   #outline(key: string, isUse: boolean): Outline | undefined {
     if (this.hides(key)) return undefined;
-    return this.#written(key) ?? this.#asRead(this.#source.replica.outline(key), isUse);
+    return this.#written(key) ?? this.#asRead(this.#keys.outline(key), isUse);
   }
 
   #undeclaredKeys(): UndeclaredKeys {
@@ -514,9 +522,7 @@ export class View {
   #committed(key: string): Write | undefined {
     const known = this.#read?.get(key);
     if (known !== undefined) return known;
-    const { replica } = this.#source;
-    const entry = INJECTED_BUG === "flush-unhidden" ? replica.getStored(key) : replica.get(key);
-    const read = this.#asRead(entry);
+    const read = this.#asRead(this.#keys.get(key));
     if (read === undefined) return undefined;
     this.#read ??= new ByKey();
     this.#read.set(read);

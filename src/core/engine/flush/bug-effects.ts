@@ -1,0 +1,15 @@
+/** What injected bugs do to flushes, where that exceeds a line. Correct code calls none of it. */
+import type { PackedEntry } from "../../entries/formats/packed-entry.ts";
+import type { Replica } from "../../entries/replica.ts";
+
+/** Reads that ignore the flush marks. */
+export function withHiddenKeys(replica: Replica): Pick<Replica, "get" | "outline" | "peek"> {
+  return {
+    get: (key) => replica.getStored(key),
+    outline: (key) => replica.outlineStored(key),
+    peek(key) {
+      const entry = replica.outlineStored(key);
+      return entry && (replica.currentFor(entry) as PackedEntry);
+    },
+  };
+}
