@@ -1,5 +1,5 @@
 /** Scans whose pages go to each node of a group in turn, one of which runs release 0.9. */
-import { expect, test } from "bun:test";
+import { describe, expect, test } from "bun:test";
 import {
   addAll,
   expectAllIn,
@@ -22,28 +22,36 @@ const COUNT = 1_000;
 
 useFleets();
 
-test.if(useReleases(["0.9"])).each(["leader", "follower"])(
-  "beside a %s of release 0.9, scans of keys and of members are complete",
-  async (role) => {
-    const fleet = groupOf("in memory", { WRITE_QUORUM: "2", MAX_MEMORY: "1GiB", ...PATIENT });
-    const old = fleet.place(role === "leader" ? "leader" : "follower2");
-    await fleet.startAll((place) => (place === old ? commandOf("0.9") : KVNODE_COMMAND));
-    using connections = new DisposableStack();
-    const places = [old, ...fleet.without(old).places];
-    const wires = places.map(({ redisPort }) => connections.use(new Wire(redisPort)));
-    /** Turn 0 is that of the old node. */
-    const at = (turn: number) => wires[turn % wires.length] as Wire;
-    const inTurn = (command: string, firstTurn: number, count = COUNT) => {
-      return (cursor: string, page: number) =>
-        at(firstTurn + page).ask(`${command} ${cursor} COUNT ${count}`);
-    };
+/** `at` gives the connection for each turn. Turn 0 is that of the old node. */
+async function startGroup(role: string, connections: DisposableStack) {
+  const fleet = groupOf("in memory", { WRITE_QUORUM: "2", MAX_MEMORY: "1GiB", ...PATIENT });
+  const old = fleet.place(role === "leader" ? "leader" : "follower2");
+  await fleet.startAll((place) => (place === old ? commandOf("0.9") : KVNODE_COMMAND));
+  const places = [old, ...fleet.without(old).places];
+  const wires = places.map(({ redisPort }) => connections.use(new Wire(redisPort)));
+  const at = (turn: number) => wires[turn % wires.length] as Wire;
+  const inTurn = (command: string, firstTurn: number, count = COUNT) => {
+    return (cursor: string, page: number) =>
+      at(firstTurn + page).ask(`${command} ${cursor} COUNT ${count}`);
+  };
+  return { at, inTurn };
+}
 
+describe.if(useReleases(["0.9"])).each(["leader", "follower"])("beside a %s of 0.9,", (role) => {
+  test("a scan of keys is complete", async () => {
+    using connections = new DisposableStack();
+    const { at, inTurn } = await startGroup(role, connections);
     const names = namesOf(SIZE);
     await addAll(at(1), "MSET", names, withValue);
     const keys = await scanAll(inTurn("SCAN", 0));
     expectAllIn(keys, names);
     expect(keys.length).toBe(SIZE);
+  });
 
+  test("scans of members are complete", async () => {
+    using connections = new DisposableStack();
+    const { at, inTurn } = await startGroup(role, connections);
+    const names = namesOf(SIZE);
     await addAll(at(1), "SADD large", names);
     expectAllIn(await scanAll(inTurn("SSCAN large", 0)), names);
     expectAllIn(await scanAll(inTurn("SSCAN large", 1), KEPT_IN.int32), names);
@@ -61,5 +69,5 @@ test.if(useReleases(["0.9"])).each(["leader", "follower"])(
       );
       expect(membersAndScores.length).toBe(2 * few.length);
     }
-  },
-);
+  });
+});
