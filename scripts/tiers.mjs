@@ -66,6 +66,7 @@ export const LISTED = {
     "simulation/failover.test.ts",
     "unit/core/controller/election/election.test.ts",
     "unit/core/engine/gaining.test.ts",
+    "unit/core/engine/quick-flush.test.ts",
     "unit/core/replication/unreliable-peers.test.ts",
     "unit/core/routing/delete-prefix.test.ts",
     "unit/core/storage/compaction.test.ts",

@@ -6,6 +6,7 @@ import { expect } from "bun:test";
 import { libraryOf, load } from "../redis/function-corpus.ts";
 import { encode, type Line, OK, times, Wire } from "../redis/wire.ts";
 import { datasetCommands } from "../support/data/redis-dataset.ts";
+import { untilStatus } from "../support/http/until-answer.ts";
 import type { Env } from "../support/processes/process-fleet.ts";
 import { SEED } from "../support/runner/seed.ts";
 import { byTier, LONG_SUITE } from "../support/runner/tier.ts";
@@ -191,6 +192,9 @@ export const STATES: Readonly<Record<string, State>> = {
       if (fleet.places.length > 1 || !isThisBuild || !(LONG_SUITE || number <= 1)) return;
       await write(9, ["FLUSHDB"]);
       await beginFlush(entry, 9, MARKED_KEYS);
+      // A digest includes hidden keys.
+      const { body } = await untilStatus(200, "GET", `${entry.url}/digest`);
+      expect(body.keys).toBeLessThan(MARKED_KEYS.length / 2);
       await write(9, [`SET ${MARKED_KEYS[0]} ${number}`]);
     },
   },
