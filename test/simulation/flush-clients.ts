@@ -15,7 +15,7 @@ import type { Node } from "#core/replication/node/node.ts";
 import { createStream } from "#playground/simulation/draw.ts";
 import { FLUSH_OPTIONS, isHidden, isSweeping } from "#server/redis/commands/keys/flush-call.ts";
 import { chance, pick, untilNextMs } from "./draw.ts";
-import { faultOf } from "./invariants/flushed-replicas.ts";
+import { countsRightly, showsOldKey } from "./invariants/flushed-replicas.ts";
 import { keyOf } from "./partitioned/world/keys.ts";
 import { asScript } from "./transactions/scripts.ts";
 import { callNode } from "./world/node-call.ts";
@@ -85,20 +85,22 @@ export class FlushClients<M extends NodeMachine> {
   checkReplicas(): Disposable {
     const world = this.#world;
     const check = (message: PeerMessage, from: number) => {
-      const process = message.type === "acknowledge" && world.machines[from]?.process;
-      const replica = process && this.#replicaOf(process as ProcessOf<M>);
-      if (!replica) return;
+      if (message.type !== "acknowledge") return;
+      const process = world.machines[from]?.process as ProcessOf<M> | undefined;
+      const replica = process && this.#partsOf(process).node.groups.get(0)?.replica;
+      if (process === undefined || replica === undefined) return;
+      // Until it is synced, a follower may have a lost mark beside the next leader's entries.
+      if (message.ack.synced && !countsRightly(replica, DATABASE)) {
+        world.broken("flush", `${process.name} miscounts the keys of a flushed database`);
+      }
       // Beside an earlier release, a mark ends as soon as its sweep is committed.
       const answered = world.parameters.oldSlots.length === 0 ? this.#answered : undefined;
-      const fault = faultOf(replica, DATABASE, answered);
-      if (fault !== undefined) world.broken("flush", `${process.name} ${fault}`);
+      if (answered !== undefined && showsOldKey(replica, DATABASE, answered)) {
+        world.broken("flush", `${process.name} shows a key again that a flush has hidden`);
+      }
     };
     world.listeners.push(check);
     return { [Symbol.dispose]: () => world.listeners.splice(world.listeners.indexOf(check), 1) };
-  }
-
-  #replicaOf(process: ProcessOf<M>) {
-    return this.#partsOf(process).node.groups.get(0)?.replica;
   }
 
   /** Called when the faults have healed. Every sweep and mark must end, and leave no old key. */
