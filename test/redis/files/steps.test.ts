@@ -23,6 +23,7 @@ import { HOST } from "../../support/processes/free-port.ts";
 import { SEED } from "../../support/runner/seed.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../support/runner/temporary-directory.ts";
 import { waitUntil } from "../../support/runner/wait-until.ts";
+import { Wire } from "../wire.ts";
 import { launch, putRdb, start } from "./in-process.ts";
 
 const newDirectory = temporaryDirectories(FAST_ROOT);
@@ -154,6 +155,19 @@ function betweenRecords(pause: (signal: AbortSignal) => Promise<unknown>): void 
     return { over: true, next } as TimeSlice;
   });
 }
+
+test("BGSAVE has the keys that the next command of its pipeline flushes", async () => {
+  const directory = newDirectory();
+  await using node = await start(directory, ["--save", ""]);
+  using wire = new Wire(node.port);
+  // Cold code is too slow to run both commands in one turn.
+  for (let round = 1; round <= 5; round++) {
+    await wire.ask("MSET a 1 b 2");
+    await wire.pipelined(["BGSAVE", "FLUSHDB"]);
+    await waitUntil(async () => (await wire.ask("INFO persistence")).includes(`saves:${round}`));
+    expect(keysIn(join(directory, "dump.rdb"))).toBe(2);
+  }
+});
 
 test("a stop during BGSAVE cancels it, and saves the later writes too", async () => {
   const directory = newDirectory();

@@ -128,8 +128,11 @@ export class Saves {
   /** Resolves to the reason if it fails. */
   save(kind: Kind, formats = kind === "rewrite" ? AOF : this.#formats(true)) {
     const { signal } = kind === "last" ? new AbortController() : this.#canceling;
+    // As in Redis, BGSAVE takes its snapshot before the next command of a pipeline runs.
+    const startsNow = kind === "background" && this.#queue.length === 0 && !this.hasJoinedGroup;
     this.#queue.push(kind);
-    const done = this.#last.then(() => this.#run(kind, formats, signal));
+    const run = () => this.#run(kind, formats, signal);
+    const done = startsNow ? run() : this.#last.then(run);
     this.#last = done;
     return done;
   }
