@@ -19,6 +19,7 @@ const SEVERAL_HOOKS: Partial<Record<InjectedBug, number>> = {
   "quorum-early": 2,
   "busy-unaware": 2,
   "outlives-client": 2,
+  "flush-ended-early": 2,
   // Elections and catch-up both follow the rule.
   "merge-all": 3,
   "batch-split": 2,
