@@ -61,7 +61,9 @@ export class Servers implements AsyncDisposable {
   static async start(setup: Setup, command: readonly string[]): Promise<Servers> {
     // Unlike kvnode, Redis also counts its own memory, its requests, its replies and Lua's garbage.
     const limit = ["--maxmemory", `${2 * setup.maxmemory + 16 * MIB}`];
-    const redis = await startRedis(newDirectory(), [...limit, "--maxmemory-policy", setup.policy]);
+    // By default, it reserves 4 KiB for even the smallest stream.
+    const flags = [...limit, "--maxmemory-policy", setup.policy, "--stream-node-max-bytes", "128"];
+    const redis = await startRedis(newDirectory(), flags);
     const servers = new Servers(setup, command, redis);
     await servers.startAgain(servers.#fleet.places);
     return servers;
