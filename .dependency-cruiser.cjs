@@ -363,6 +363,8 @@ module.exports = {
         "^src/server/redis/commands/table/(table|refusals|command)\\.ts$",
         // Whether a node would load a function library, likewise.
         "^src/server/redis/(functions/library|lua/(lua|running-time))\\.ts$",
+        // Whether a switch would drop keys, and which limits would keep them, likewise.
+        "^src/server/redis-server/files/load-limits\\.ts$",
         // Redis's RDB and append-only files, which imports read and exports write.
         inside("redis-files", "redis-aof"),
         // The tokens file format, and secure connections to the nodes of `kvnode cluster`.

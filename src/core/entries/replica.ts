@@ -496,7 +496,11 @@ export class Replica {
 
   /** The next `count` entries of a range, for adding up those that are live at `nowMs`. */
   run(start: RunStart, count: number, nowMs: number): KeyRun {
-    return this.#data.store.run(start, count, { nowMs, marks: this.flushMarks });
+    const { store, records, live } = this.#data;
+    const marks = live.flushMarks;
+    const isHidden =
+      marks && ((number: number) => marks.hidingRecord(records, number) !== undefined);
+    return store.run(start, count, { nowMs, isHidden });
   }
 
   /**

@@ -1,15 +1,22 @@
 /** Walks a replica's keys in order, and passes those that a flush hides. */
-import { masked } from "./flush-marks.ts";
+import { type FlushMarks, masked } from "./flush-marks.ts";
 import type { Entry, WalkedEntry } from "./formats/entry.ts";
+import type { KeyRanks } from "./key-ranks.ts";
 import type { KeyRange } from "./key-walk.ts";
 import { databaseOf, storedKey } from "./keys/databases.ts";
-import type { Replica } from "./replica.ts";
 
 /** After this many hidden keys in a row, a jump is worth its searches. */
 const STEPS_MAX = 32;
 
+/** See Replica. */
+interface Stored {
+  readonly flushMarks: FlushMarks | undefined;
+  walkStored(range: KeyRange): Iterable<WalkedEntry>;
+  ranks(prefix: string): KeyRanks;
+}
+
 /** Hidden keys are yielded without a value, and one entry may stand for a run of them. */
-export function* walkVisible(replica: Replica, range: KeyRange): Generator<WalkedEntry> {
+export function* walkVisible(replica: Stored, range: KeyRange): Generator<WalkedEntry> {
   const { prefix } = range;
   // A page that starts at a hidden key has probably ended within a run, so it jumps at once.
   for (let rest = range, steps = STEPS_MAX; ; ) {

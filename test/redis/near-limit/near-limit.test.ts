@@ -11,7 +11,7 @@ import { byTier, LONG_SUITE } from "../../support/runner/tier.ts";
 import { useFleets } from "../../upgrade/deployments.ts";
 import { commandOf, useReleases } from "../../upgrade/releases.ts";
 import { times } from "../wire.ts";
-import { Sequence } from "./sequence.ts";
+import { play } from "./play.ts";
 
 useFleets();
 
@@ -32,7 +32,7 @@ const canRun = hasReference() && hasLinux("/proc");
 test.if(canRun).each(SEEDS)(
   "data that fits is neither evicted nor refused, and reads as in Redis (seed %d)",
   async (seed) => {
-    const failure = await Sequence.play(seed, KVNODE_COMMAND);
+    const failure = await play(seed, KVNODE_COMMAND);
     if (failure === undefined) return;
     const { KVNODE_BINARY } = process.env;
     const variables = `${KVNODE_BINARY ? `KVNODE_BINARY=${KVNODE_BINARY} ` : ""}SEEDS=${seed}`;
@@ -54,7 +54,7 @@ test.if(LONG_SUITE && canRun && useReleases(["0.9"])).each(FAULTS_OF_0_9)(
   async ({ error, seeds }) => {
     const messages = [];
     for (const seed of seeds) {
-      messages.push((await Sequence.play(seed, commandOf("0.9")))?.error.message ?? "no failure");
+      messages.push((await play(seed, commandOf("0.9")))?.error.message ?? "no failure");
       if (error.test(messages.join())) break;
     }
     expect(messages.join("\n")).toMatch(error);

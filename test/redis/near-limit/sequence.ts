@@ -1,18 +1,13 @@
-/** One seed's sequence of steps. The seed alone decides them, whatever the servers reply. */
+/** What the steps of one seed share: its servers, its data and its random draws. */
 import { type Random, randomBelow } from "#base/random.ts";
-import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 import { pick } from "../../simulation/draw.ts";
 import type { Place } from "../../upgrade/fleet.ts";
 import type { CHANGES, Change } from "./changes.ts";
 import { Keyspace } from "./keyspace.ts";
-import { READERS } from "./readers.ts";
 import { batchesOf } from "./requests.ts";
-import { Servers } from "./servers.ts";
-import { describeSetup, MIB, type Setup, setupOf } from "./setup.ts";
-import { STEPS } from "./steps.ts";
+import type { Servers } from "./servers.ts";
+import { MIB, type Setup } from "./setup.ts";
 import type { Watcher } from "./watcher.ts";
-
-const STEPS_SHOWN = 15;
 
 export class Sequence {
   /** What has happened, for the report of a failure. */
@@ -26,52 +21,12 @@ export class Sequence {
   /** Starts the kvnode under test. */
   readonly command: readonly string[];
 
-  private constructor(parts: Pick<Sequence, "setup" | "random" | "servers" | "command">) {
+  constructor(parts: Pick<Sequence, "setup" | "random" | "servers" | "command">) {
     this.setup = parts.setup;
     this.random = parts.random;
     this.servers = parts.servers;
     this.command = parts.command;
     this.keyspace = new Keyspace(parts.setup);
-  }
-
-  /** Resolves to nothing if all checks hold, and otherwise to the first error and its history. */
-  static async play(seed: number, command: readonly string[]) {
-    const random = createSeededRandom(seed);
-    const setup = setupOf(seed, random);
-    await using servers = await Servers.start(setup, command);
-    const sequence = new Sequence({ setup, random, servers, command });
-    try {
-      await sequence.#run();
-      return undefined;
-    } catch (error) {
-      const steps = sequence.steps.map((step, at) => `${at + 1}. ${step}`).slice(-STEPS_SHOWN);
-      const history = [describeSetup(setup), ...steps, ...servers.complaints()].join("\n");
-      return { error: error as Error, history };
-    } finally {
-      sequence.release("watcher");
-      sequence.release("stalled");
-    }
-  }
-
-  async #run(): Promise<void> {
-    const { servers, keyspace, command } = this;
-    for (let left = this.setup.steps; left > 0; left--) {
-      const [, step] = this.draw(STEPS, ({ isPossible }) => isPossible?.(this) ?? true);
-      await step.run(this);
-      await servers.checkMemory();
-    }
-    this.note("compare all data");
-    this.release("stalled");
-    const reading = {
-      servers,
-      keyspace,
-      command,
-      node: servers.nodes[0]!,
-      database: 0,
-      probes: [],
-    };
-    await READERS["redis-cli --rdb"]!.read(reading);
-    await servers.checkMemory();
   }
 
   note(text: string): void {

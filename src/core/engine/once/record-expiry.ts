@@ -2,7 +2,6 @@
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
 import type { Proposer } from "../../contracts/interfaces/proposer.ts";
 import type { Entry, Write } from "../../entries/formats/entry.ts";
-import type { MemoryGuard } from "../memory-guard.ts";
 import type { StoredClock } from "../stored-clock.ts";
 import type { Receipts } from "./receipts.ts";
 import { isRecordKey } from "./request-record.ts";
@@ -22,7 +21,8 @@ interface Parts {
   readonly leader: Proposer;
   readonly clock: StoredClock;
   readonly receipts: Receipts;
-  readonly guard: MemoryGuard;
+  /** See MemoryGuard. */
+  readonly guard: { readonly staysTight: boolean };
 }
 
 export class RecordExpiry {

@@ -7,10 +7,13 @@ import { PAST_ALL_KEYS } from "#base/binary-keys.ts";
 import { madeProgress } from "#base/progress.ts";
 import { type FlushMarks, isUpTo } from "../flush-marks.ts";
 import type { Version } from "../formats/version.ts";
-import type { IndexedStore } from "../indexed-store.ts";
-import type { KeyRanks } from "../key-ranks.ts";
 import { databaseOf, storedKey } from "../keys/databases.ts";
 import { compareKeys } from "../keys/key-order.ts";
+import type { EntryStore } from "../store/entry-store.ts";
+import type { Records } from "../store/records.ts";
+import type { CountsSinceFlush } from "./counts-since-flush.ts";
+import type { LiveKeys } from "./live-keys.ts";
+import type { VersionIndex } from "./version-index.ts";
 
 /** One call reads at most this many records, which takes a few tenths of a millisecond. */
 const READ_AT_ONCE = 2_048;
@@ -28,7 +31,22 @@ interface Run {
   readonly end: string;
 }
 
-type Data = Pick<IndexedStore, "store" | "records" | "live" | "byVersion" | "sinceFlush">;
+/** See IndexedStore. */
+interface Data {
+  readonly store: EntryStore;
+  readonly records: Records;
+  readonly live: LiveKeys;
+  readonly byVersion: VersionIndex;
+  readonly sinceFlush: CountsSinceFlush;
+}
+
+/** The keys of one database; see KeyRanks. */
+interface Ranks {
+  readonly size: number;
+  rank(key: string): number;
+  keyAt(rank: number): string;
+  numberAt(rank: number): number;
+}
 
 export class HiddenRuns {
   readonly #data: Data;
@@ -46,7 +64,7 @@ export class HiddenRuns {
   }
 
   /** How many keys of a database are hidden from this rank on. More may follow them. */
-  lengthAt(ranks: KeyRanks, rank: number): number {
+  lengthAt(ranks: Ranks, rank: number): number {
     const marks = this.#currentMarks();
     if (marks === undefined) return 0;
     const { records } = this.#data;

@@ -4,7 +4,6 @@
  */
 
 import { countWhile } from "#base/arrays.ts";
-import type { FlushMarks } from "../flush-marks.ts";
 import { isInternal } from "../keys/internal-keys.ts";
 import { KeyProbe } from "./key-probe.ts";
 import type { Records } from "./records.ts";
@@ -34,20 +33,20 @@ export interface KeyRunOptions {
   readonly prefix: string;
   /** Keys that expire up to this time do not count. */
   readonly nowMs: number;
-  /** Neither do those that these hide. */
-  readonly marks: FlushMarks | undefined;
+  /** Neither do the records that a flush hides. Undefined if there is no flush. */
+  readonly isHidden: ((number: number) => boolean) | undefined;
 }
 
 export class KeyRun {
   readonly #records: Records;
   readonly #numbers: Int32Array;
   readonly #nowMs: number;
-  readonly #marks: FlushMarks | undefined;
+  readonly #isHidden: KeyRunOptions["isHidden"];
 
-  constructor(records: Records, { numbers, prefix, nowMs, marks }: KeyRunOptions) {
+  constructor(records: Records, { numbers, prefix, nowMs, isHidden }: KeyRunOptions) {
     this.#records = records;
     this.#nowMs = nowMs;
-    this.#marks = marks;
+    this.#isHidden = isHidden;
     probe.set(prefix);
     this.#numbers = takeWhile(numbers, (number) => records.startsWith(number, probe));
   }
@@ -85,7 +84,7 @@ export class KeyRun {
   #isLive(number: number): boolean {
     const records = this.#records;
     if (records.mayBeInternal(number) && isInternal(records.key(number))) return false;
-    if (this.#marks?.hidingRecord(records, number) !== undefined) return false;
+    if (this.#isHidden?.(number)) return false;
     return (records.expiresAtMs(number) ?? Number.POSITIVE_INFINITY) > this.#nowMs;
   }
 }

@@ -2,6 +2,7 @@
 import type { TimeSlice } from "#base/scheduling/time-slice.ts";
 import type { Proposer } from "#core/contracts/interfaces/proposer.ts";
 import { dataLimitOf, overdraftOf } from "#core/replication/resources/memory.ts";
+import { largestValueOf, memoryOf } from "../../redis-files/load-sizes.ts";
 import { contentBytes } from "../../redis-files/parts.ts";
 import {
   hasExpired,
@@ -16,7 +17,6 @@ import {
 import type { ExtensionParts } from "../../serving/extension.ts";
 import { LoadBatch } from "./load-batch.ts";
 import { noRoom, unsupported } from "./load-errors.ts";
-import { largestValueOf, memoryOf } from "./load-sizes.ts";
 
 const BATCH_BYTES = 1024 * 1024;
 /** The garbage from each of a batch's bytes. */

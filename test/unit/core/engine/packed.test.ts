@@ -7,8 +7,8 @@ import { PACKED_MAX, PackedMembers } from "#core/entries/collections/packed-memb
 import { toSortable } from "#core/entries/collections/sortable.ts";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 import { MemberLines } from "#server/http/kv/backup-lines.ts";
+import { memoryOf } from "#server/redis-files/load-sizes.ts";
 import { writeDump } from "#server/redis-files/rdb/write-dump.ts";
-import { memoryOf } from "#server/redis-server/files/load-sizes.ts";
 import { times } from "../../../redis/wire.ts";
 import { SEED } from "../../../support/runner/seed.ts";
 import { RedisLeader } from "./redis-leader.ts";

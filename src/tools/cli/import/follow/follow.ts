@@ -15,12 +15,12 @@ import { copyLibraries, readLibraries } from "../redis/libraries.ts";
 import { openServers } from "../redis/servers.ts";
 import { showAddress } from "../redis/url.ts";
 import { printImported, refuseSkipped } from "../report.ts";
+import { Target } from "../target.ts";
 import { CopiedNames } from "./copied-names.ts";
 import { bytesOf } from "./mirror.ts";
 import { Pace } from "./pace.ts";
 import { Passes, showNames } from "./passes.ts";
 import { Source } from "./source.ts";
-import { Target } from "./target.ts";
 
 const INCOMPLETE =
   "The copy is incomplete, and was kept. If Redis still has its data, rerun with --replace.";

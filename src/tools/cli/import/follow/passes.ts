@@ -5,9 +5,9 @@ import type { Progress } from "../../io/output.ts";
 import { showKeyBytes } from "../input-file.ts";
 import { DisconnectedError } from "../redis/connection.ts";
 import { scanKeys } from "../redis/scan.ts";
+import type { Target } from "../target.ts";
 import { bytesOf, Mirror, type MirrorParts } from "./mirror.ts";
 import type { Source } from "./source.ts";
-import type { Target } from "./target.ts";
 import { readActivity, writesSince } from "./writers.ts";
 
 /** The time between two passes over changed keys. A longer one saves batches. */

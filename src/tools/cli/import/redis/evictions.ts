@@ -3,7 +3,7 @@ import { CommandError } from "#base/exit-code.ts";
 import { printNote } from "../../io/output.ts";
 import { ignoreFailure } from "../../nodes/errors.ts";
 import { clientOf } from "../../options/client-options.ts";
-import { Target } from "../follow/target.ts";
+import { Target } from "../target.ts";
 import type { WriterOptions } from "../writer.ts";
 
 interface Options extends WriterOptions {

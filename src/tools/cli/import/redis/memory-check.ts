@@ -3,8 +3,8 @@ import { roundBytes } from "#base/bytes.ts";
 import { nearestPolicy } from "#base/eviction.ts";
 import { memberFromJson } from "#core/entries/collections/member-json.ts";
 import { CONTAINER_BYTES_MIN } from "#server/config/max-memory.ts";
+import { memoryOf } from "#server/redis-files/load-sizes.ts";
 import { isFullCache, limitsFor } from "#server/redis-server/files/load-limits.ts";
-import { memoryOf } from "#server/redis-server/files/load-sizes.ts";
 import { printNote } from "../../io/output.ts";
 import {
   type Chunk,

@@ -4,14 +4,14 @@ import { bytesOfKey, exactKey } from "#base/binary-keys.ts";
 import { CommandError, EXIT } from "#base/exit-code.ts";
 import { kvnodeAtNode } from "#base/terms.ts";
 import type { StatusAnswer, WorkerStatus } from "#core/contracts/api/status.ts";
-import { pathWith } from "../../../client/keys.ts";
-import { NodeOrder } from "../../../client/rounds.ts";
-import { selectedDatabase } from "../../nodes/database.ts";
-import { DeniedError, ForbiddenError, ignoreFailure } from "../../nodes/errors.ts";
-import { listPages, NodeClient } from "../../nodes/node-client.ts";
-import { clientForAddress } from "../../nodes/reach.ts";
-import { discoverNodes, retry } from "../../nodes/retry.ts";
-import { RETRY } from "../../transfer/bulk-writer.ts";
+import { pathWith } from "../../client/keys.ts";
+import { NodeOrder } from "../../client/rounds.ts";
+import { selectedDatabase } from "../nodes/database.ts";
+import { DeniedError, ForbiddenError, ignoreFailure } from "../nodes/errors.ts";
+import { listPages, NodeClient } from "../nodes/node-client.ts";
+import { clientForAddress } from "../nodes/reach.ts";
+import { discoverNodes, retry } from "../nodes/retry.ts";
+import { RETRY } from "../transfer/bulk-writer.ts";
 
 /** A frozen node must not keep the writers waiting. */
 const SURVEY_MS = 500;

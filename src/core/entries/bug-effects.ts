@@ -1,6 +1,6 @@
 /** What injected bugs do to flushes, where that exceeds a line. Correct code calls none of it. */
-import type { PackedEntry } from "../../entries/formats/packed-entry.ts";
-import type { Replica } from "../../entries/replica.ts";
+import type { PackedEntry } from "./formats/packed-entry.ts";
+import type { Replica } from "./replica.ts";
 
 /** Reads that ignore the flush marks. */
 export function withHiddenKeys(replica: Replica): Pick<Replica, "get" | "outline" | "peek"> {

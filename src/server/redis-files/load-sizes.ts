@@ -5,8 +5,8 @@ import { isShort } from "#core/entries/collections/member-chunks.ts";
 import { ID_LENGTH, MEMBER_BYTES } from "#core/entries/collections/metadata.ts";
 import { PACKED_MAX, packedSizeMax } from "#core/entries/collections/packed-members.ts";
 import { ENTRY_BYTES, EXPIRY_INDEX_BYTES } from "#core/entries/indexed-store.ts";
-import { memberBytes, valueBytesOf } from "../../redis-files/parts.ts";
-import type { MembersRecord, StringRecord } from "../../redis-files/records.ts";
+import { memberBytes, valueBytesOf } from "./parts.ts";
+import type { MembersRecord, StringRecord } from "./records.ts";
 
 /** What a member takes besides its name and value, if it shares an entry with others. */
 const SHARING_BYTES = { packed: 2, chunked: 14 };
