@@ -118,14 +118,12 @@ test("a parallel run starts with its longest file", async () => {
   const waits = `require("bun:test").test("waits", async () => {
     while (!(await Bun.file("started").exists())) await Bun.sleep(5);
   });`;
-  const last = "test/unit/z.test.ts";
   const files = {
     ...Object.fromEntries([..."abcdefghijklmnop"].map((at) => [`test/unit/${at}.test.ts`, waits])),
-    [last]: `await Bun.write("started", ""); ${PASSES}`,
+    "test/upgrade/last.test.ts": `await Bun.write("started", ""); ${PASSES}`,
   };
   const run = JSON.stringify({ name: "run", files: Object.keys(files) });
-  const project = { ...files, "scripts/durations.json": JSON.stringify({ all: { [last]: 60 } }) };
-  const totals = await evaluate("tests.mjs", `runInParallel(${run})`, project);
+  const totals = await evaluate("tests.mjs", `runInParallel(${run})`, files);
   expect(totals).toMatchObject({ passed: 17, failed: 0 });
 });
 
