@@ -9,12 +9,13 @@
  * resurrect the key. The leader decides when tombstones are dropped (replication/leader/purge.ts).
  *
  * A large flush only hides its keys at first. `get`, `outline`, `peek`, `walk` and `run` leave them
- * out. test/architecture/readers.test.ts lists the code that may read stored entries in other ways.
+ * out (visibility.ts). test/architecture/readers.test.ts lists the code that may get past that.
  */
 
 import { invariant } from "#base/invariant.ts";
 import { madeProgress } from "#base/progress.ts";
 import { BulkLoad } from "./bulk-load.ts";
+import { catchUpPage, type PageQuota } from "./catch-up-page.ts";
 import { EvictableKeys } from "./evictable-keys.ts";
 import type { FlushMarks } from "./flush-marks.ts";
 import { type Survivors, survivorsOf } from "./flush-survivors.ts";
@@ -22,7 +23,6 @@ import type { BodyBytes } from "./formats/body.ts";
 import type { Entry, WalkedEntry } from "./formats/entry.ts";
 import type { ImageReader, ImageWriter } from "./formats/image.ts";
 import type { Piece } from "./formats/json-string.ts";
-import { weightOf } from "./formats/packed-entry.ts";
 import type { IndexedStore } from "./indexed-store.ts";
 import type { CountsSinceFlush } from "./indexes/counts-since-flush.ts";
 import type { DatabaseStats } from "./indexes/database-counts.ts";
@@ -44,7 +44,7 @@ import { ExpiryIndex } from "./store/expiry-index.ts";
 import type { KeyRun } from "./store/key-run.ts";
 import { NO_RECORD } from "./store/places.ts";
 import { VersionScan } from "./version-scan.ts";
-import { walkVisible } from "./visible-walk.ts";
+import { findVisible, hiddenRecordsOf, walkVisible } from "./visibility.ts";
 import { WriteBuffer } from "./write-buffer.ts";
 
 export interface ListOptions extends KeyRange {
@@ -496,37 +496,13 @@ export class Replica {
 
   /** The next `count` entries of a range, for adding up those that are live at `nowMs`. */
   run(start: RunStart, count: number, nowMs: number): KeyRun {
-    const { store, records, live } = this.#data;
-    const marks = live.flushMarks;
-    const isHidden =
-      marks && ((number: number) => marks.hidingRecord(records, number) !== undefined);
-    return store.run(start, count, { nowMs, isHidden });
+    const data = this.#data;
+    return data.store.run(start, count, { nowMs, isHidden: hiddenRecordsOf(data) });
   }
 
-  /**
-   * A page of catch-up: the replicated entries, including tombstones, with sequence < s ≤ upTo,
-   * oldest first. The page ends with the entry that exceeds `budget` UTF-16 units, plus any others
-   * with the same sequence number, so that a batch is never split. With a `quota`, it goes on
-   * until it has that many entries or has exceeded that budget too.
-   */
-  above(sequence: number, upTo: number, budget: number, quota = NO_QUOTA): Entry[] {
-    const { records, byVersion } = this.#data;
-    const page: Entry[] = [];
-    let spent = 0;
-    let last = 0;
-    for (const number of byVersion.above(sequence)) {
-      madeProgress();
-      const at = records.sequence(number);
-      const isFull = spent >= budget && (page.length >= quota.entries || spent >= quota.budget);
-      if ((isFull && at !== last) || at > upTo) {
-        break;
-      }
-      last = at;
-      const entry = records.entry(number);
-      page.push(entry);
-      spent += weightOf(entry);
-    }
-    return page;
+  /** The entries with sequence < s ≤ upTo, as far as they fit; see `catchUpPage`. */
+  above(sequence: number, upTo: number, budget: number, quota?: PageQuota): Entry[] {
+    return catchUpPage(this.#data, { above: sequence, upTo, budget, quota });
   }
 
   scan(): VersionScan {
@@ -600,14 +576,5 @@ export class Replica {
   }
 }
 
-/** Like `EntryStore.find`, but a hidden key has no record. */
-function findVisible({ store, records, live }: IndexedStore, key: string): number {
-  const marks = live.flushMarks;
-  const number = store.find(key);
-  if (marks === undefined || number === NO_RECORD) return number;
-  return marks.hidingRecord(records, number, key) === undefined ? number : NO_RECORD;
-}
-
-const NO_QUOTA = { entries: 0, budget: 0 };
 /** How many tombstones one call drops. Their keys are short, so this takes a few milliseconds. */
 export const DROPPED_AT_ONCE = 2_048;

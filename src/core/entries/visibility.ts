@@ -1,9 +1,11 @@
-/** Walks a replica's keys in order, and passes those that a flush hides. */
+/** Applies the marks of large flushes to a replica's lookups, counts and walks. */
 import { type FlushMarks, masked } from "./flush-marks.ts";
 import type { Entry, WalkedEntry } from "./formats/entry.ts";
+import type { IndexedStore } from "./indexed-store.ts";
 import type { KeyRanks } from "./key-ranks.ts";
 import type { KeyRange } from "./key-walk.ts";
 import { databaseOf, storedKey } from "./keys/databases.ts";
+import { NO_RECORD } from "./store/places.ts";
 
 /** After this many hidden keys in a row, a jump is worth its searches. */
 const STEPS_MAX = 32;
@@ -13,6 +15,19 @@ interface Stored {
   readonly flushMarks: FlushMarks | undefined;
   walkStored(range: KeyRange): Iterable<WalkedEntry>;
   ranks(prefix: string): KeyRanks;
+}
+
+/** Like `EntryStore.find`, but a hidden key has no record. */
+export function findVisible({ store, records, live }: IndexedStore, key: string): number {
+  const marks = live.flushMarks;
+  const number = store.find(key);
+  if (marks === undefined || number === NO_RECORD) return number;
+  return marks.hidingRecord(records, number, key) === undefined ? number : NO_RECORD;
+}
+
+/** Returns a test of whether a record is hidden, or undefined if there is no mark. */
+export function hiddenRecordsOf({ records, live: { flushMarks } }: IndexedStore) {
+  return flushMarks && ((number: number) => flushMarks.hidingRecord(records, number) !== undefined);
 }
 
 /** Hidden keys are yielded without a value, and one entry may stand for a run of them. */
