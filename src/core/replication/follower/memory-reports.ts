@@ -50,10 +50,8 @@ export class MemoryReports {
       this.#roomBytes = roomBytes;
       const { link, epoch } = leadership;
       const yields = this.#state.assigned !== undefined;
-      const dataBytes = Math.max(
-        0,
-        Math.ceil(memory.dataBytes - (yields ? memory.yieldingBytes : 0)),
-      );
+      const yieldingBytes = yields ? memory.yieldingBytesFor(follower.core.replica) : 0;
+      const dataBytes = Math.max(0, Math.ceil(memory.dataBytes - yieldingBytes));
       link.send({ type: "memory", group, epoch, limitBytes, dataBytes, replicaBytes });
     }
   }

@@ -11,7 +11,14 @@ import { type KvError, refusal } from "#base/errors.ts";
 import { memorySize, named } from "#base/terms.ts";
 import type { EvictionPolicy, Evictor, MemoryPressure } from "../../contracts/api/memory.ts";
 import type { EvictionScope } from "../../entries/keys/databases.ts";
-import { dataLimitOf, limitFor, type Memory, marginOf, overdraftOf } from "../resources/memory.ts";
+import {
+  dataLimitOf,
+  limitFor,
+  type Memory,
+  marginOf,
+  overdraftOf,
+  reclaimableMaxOf,
+} from "../resources/memory.ts";
 import { type MemoryReport, mustPause, roomAt } from "./follower-room.ts";
 import type { Progress } from "./progress.ts";
 import type { SendingParts } from "./sender.ts";
@@ -23,8 +30,6 @@ const LARGER_FACTOR = 1.25;
  * tombstones would take a cache further above its limit the faster it is written.
  */
 const EVICTIONS_PER_HEARTBEAT = 1_024;
-/** Memory that awaits reclaiming may take this share of the overdraft. Workers get the rest. */
-const RECLAIMABLE_SHARE = 1 / 2;
 
 /** A follower that has reported its memory on the current connection. */
 interface Reporter {
@@ -107,7 +112,7 @@ export class GroupMemory implements MemoryPressure {
 
   get reclaimableBytesMax(): number {
     const { limitBytes } = this.#neededReporter?.report ?? this.#own;
-    return RECLAIMABLE_SHARE * overdraftOf(Math.min(limitBytes, this.#own.limitBytes));
+    return reclaimableMaxOf(Math.min(limitBytes, this.#own.limitBytes));
   }
 
   /** The memory of this group's tombstones, except those that a slow or absent member lacks. */

@@ -25,6 +25,8 @@ const SLACK = { share: 0.2, bytesMax: 32 * MIB };
 const MARGIN_SHARE = 1 / 16;
 /** The overdraft ends at this multiple of the limit. The rest up to 1.25 is left for requests. */
 const OVERDRAFT_FACTOR = 1.1;
+/** Memory that awaits reclaiming may take this share of the overdraft. Workers get the rest. */
+const RECLAIMABLE_SHARE = 1 / 2;
 /**
  * A worker waits for the deletes that it has asked for, or it would ask for them again. Meanwhile
  * it asks only for what it has gained since, in steps of this share of its margin.
@@ -66,6 +68,11 @@ export function marginOf(limitBytes: number): number {
 /** By how many `Replica.bytes` the workers of a queue may take a node above this MAX_MEMORY. */
 export function overdraftOf(limitBytes: number): number {
   return dataLimitOf(OVERDRAFT_FACTOR * limitBytes) - dataLimitOf(limitBytes);
+}
+
+/** By how many `Replica.bytes` deleted data may take a node above this MAX_MEMORY. */
+export function reclaimableMaxOf(limitBytes: number): number {
+  return RECLAIMABLE_SHARE * overdraftOf(limitBytes);
 }
 
 export class Memory {
@@ -195,9 +202,15 @@ export class Memory {
     return { limitBytes, usedBytes, residentBytes, full, eviction, ...cache, ...counts };
   }
 
-  /** The bytes that a worker does not report as used, because it can evict them in time. */
-  get yieldingBytes(): number {
-    return -this.roomBytes > marginOf(this.limitBytes) ? 0 : this.#cacheBytes;
+  /**
+   * The bytes that a worker does not report to the primary of this replica, because it can free
+   * them in time: its cache, and the data that clients have deleted in other partitions.
+   */
+  yieldingBytesFor(replica: Replica): number {
+    const cacheBytes = -this.roomBytes > marginOf(this.limitBytes) ? 0 : this.#cacheBytes;
+    let deletedBytes = 0;
+    for (const other of this.#replicas()) if (other !== replica) deletedBytes += other.deletedBytes;
+    return cacheBytes + Math.min(deletedBytes, reclaimableMaxOf(this.limitBytes));
   }
 
   /** Returns the evictors in turn, so that all partitions share the loss. */
