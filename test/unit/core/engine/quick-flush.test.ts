@@ -130,6 +130,44 @@ describe("a group", () => {
     expect(group.keysAt(group.follower(1))).toEqual(["old:1"]);
   });
 
+  test("flushes while a follower catches up, which then has only the new keys", async () => {
+    const group = await start();
+    const follower = group.follower(1);
+    follower.stop();
+    await group.fill(1_000);
+    follower.start();
+    await group.untilHolds(() => follower.node.group.replica.keys > 400);
+    group.stall(1);
+    expect(follower.node.group.replica.keys).toBeLessThan(1_000);
+    expect(await group.flush()).toBe("hidden");
+    await group.ask("SET old:999 2");
+    group.resume(1);
+    await group.untilUnmarked();
+    await group.untilEqual();
+    expect(group.keysAt(follower)).toEqual(["old:999"]);
+  });
+
+  test.each([0, 1, 2, 5, 10])(
+    "keeps a flush whose leader is killed %d ms after the reply, and flushes again at once",
+    async (delayMs) => {
+      const options = { followers: 2, writeQuorum: 1, failoverMs: 1_000, maxDelayMs: 3 };
+      const group = new FlushingGroup({ ...options, createStorage: newStorages().create });
+      await group.start();
+      await group.fill(1_000);
+      await group.flush();
+      await group.clock.advance(delayMs);
+      group.leader.stop();
+      await group.untilLed();
+      expect(group.keysAt()).toEqual([]);
+      await group.ask("SET between 1");
+      await group.flush();
+      await group.ask("SET old:1 2");
+      group.leader.start();
+      await group.untilUnmarked();
+      for (const member of group.all) expect(group.keysAt(member)).toEqual(["old:1"]);
+    },
+  );
+
   test("gives a member that is added during a sweep only the new keys", async () => {
     const group = await start();
     const held = holdSweep();

@@ -11,10 +11,19 @@ import { limitFor, overdraftOf } from "#core/replication/resources/memory.ts";
 import { FLUSH_OPTIONS } from "#server/redis/commands/keys/flush-call.ts";
 import { callBy } from "#server/redis/commands/toolkit/plans.ts";
 import { createInterpreter } from "#server/redis/interpreter/interpreter.ts";
+import { Snapshot } from "#server/redis-files/snapshot.ts";
 import { times } from "../../../../redis/wire.ts";
 import { kvErrorOf } from "../../../../support/checks/kv-error.ts";
-import { MemoryCluster } from "../../../../support/in-process/memory-cluster.ts";
-import { MemoryPartitioned } from "../../../../support/in-process/memory-partitioned.ts";
+import { keptStorages } from "../../../../support/in-process/kept-storages.ts";
+import {
+  MemoryCluster,
+  type MemoryClusterOptions,
+} from "../../../../support/in-process/memory-cluster.ts";
+import {
+  MemoryPartitioned,
+  type MemoryPartitionedOptions,
+  type WorkerPlace,
+} from "../../../../support/in-process/memory-partitioned.ts";
 import { operationsOf, PENDING, redisServer, stateOf } from "../../engine/redis-leader.ts";
 
 const server = redisServer();
@@ -29,8 +38,11 @@ const MEMBERS = times(110, (index) => `m${index}`);
 
 afterEach(() => mock.restore());
 
-async function startGroup(settings: Partial<NodeSettings> = {}, followers = 2) {
-  const group = new MemoryCluster({ followers, writeQuorum: Math.min(1, followers) });
+const newStorages = keptStorages();
+const SINGLE = { followers: 0, writeQuorum: 0 };
+
+async function startGroup(settings: Partial<NodeSettings> = {}, options: GroupOptions = {}) {
+  const group = new MemoryCluster({ followers: 2, writeQuorum: 1, ...options });
   for (const member of group.members) {
     member.interpreter = { run: createInterpreter({ server }).run };
     Object.assign(member.settings, { maxMemoryBytes: MAX_MEMORY, ...settings });
@@ -55,6 +67,7 @@ async function startGroup(settings: Partial<NodeSettings> = {}, followers = 2) {
   return { group, start, send, ask, pause, memory, fill, fillHash };
 }
 
+type GroupOptions = Partial<MemoryClusterOptions>;
 type Group = Awaited<ReturnType<typeof startGroup>>;
 
 /** Stops the sweep and the cleanup, until the result is restored. */
@@ -96,6 +109,14 @@ describe.each(["none", "lru"] as const)("with EVICTION=%s", (eviction) => {
     const peakBytesMax = limitFor(group.memory().dataLimitBytes + overdraftBytes / 2 + UNIT.length);
     expect(group.memory().peakBytes).toBeLessThan(peakBytesMax);
   });
+});
+
+test.each(Object.keys(DELETIONS))("over slow links, the memory of %s is room too", async (name) => {
+  const group = await startGroup({ eviction: "lru" }, { minDelayMs: 100, maxDelayMs: 300 });
+  await DELETIONS[name]?.(group);
+  const writes = MEMBERS.map((key) => group.send("SET", key, UNIT));
+  await group.group.outcome(Promise.all(writes));
+  expect(group.memory().status).toMatchObject({ evictedKeys: 0, refusedWrites: 0 });
 });
 
 test("a renamed collection, or one that is cleaned up, leaves no room", async () => {
@@ -140,10 +161,9 @@ test("a new leader finds the memory of collections deleted before its start", as
   expect(memory().reclaimableBytes).toBeWithin(100 * UNIT.length, 120 * UNIT.length);
 });
 
-test.each(["none", "lru"] as const)(
-  "with EVICTION=%s, a collection deleted in one partition is room for all",
-  async (eviction) => {
-    const cluster = new MemoryPartitioned({ workers: 3, partitions: 6 });
+describe.each(["none", "lru"] as const)("in a cluster with EVICTION=%s", (eviction) => {
+  async function startWithDeletedHash(options: MemoryPartitionedOptions) {
+    const cluster = new MemoryPartitioned(options);
     for (const { settings } of cluster.workers) {
       Object.assign(settings, { maxMemoryBytes: MAX_MEMORY, eviction });
     }
@@ -157,15 +177,32 @@ test.each(["none", "lru"] as const)(
     }
     holdReclaiming();
     await run({ do: "delete", key: "old" });
-    for (const key of times(60, String)) {
-      await run({ do: "put", key, value: UNIT, type: "string" });
-      await cluster.clock.runUntil(() => false, 20);
+    async function put(keys: readonly string[]) {
+      for (const key of keys) {
+        await run({ do: "put", key, value: UNIT, type: "string" });
+        await cluster.clock.runUntil(() => false, 20);
+      }
     }
-    for (const { worker } of cluster.workers) {
-      expect(worker.node.memory.status).toMatchObject({ full: true, evictedKeys: 0 });
-    }
-  },
-);
+    const statuses = () => cluster.workers.map(({ worker }) => worker.node.memory.status);
+    return { cluster, put, statuses };
+  }
+
+  test("a collection deleted in one partition is room for all", async () => {
+    const { put, statuses } = await startWithDeletedHash({ workers: 3, partitions: 6 });
+    await put(times(60, String));
+    for (const status of statuses()) expect(status).toMatchObject({ full: true, evictedKeys: 0 });
+  });
+
+  test("it is also room for a primary that has no replica of that partition", async () => {
+    const options = { workers: 3, partitions: 6, replicas: 2, writeQuorum: 2 };
+    const { cluster, put, statuses } = await startWithDeletedHash(options);
+    const other = cluster.workers.find(({ worker }) => worker.node.memory.dataBytes < UNIT.length);
+    const tag = cluster.keyOf(other as WorkerPlace);
+    await put(times(60, (at) => `{${tag}}${at}`));
+    expect(statuses().filter(({ full }) => full)).toHaveLength(1);
+    for (const status of statuses()) expect(status.evictedKeys).toBe(0);
+  });
+});
 
 test("idempotency records outlast a minute in which deleted data fills the memory", async () => {
   const { group, ask, pause, fill, fillHash } = await startGroup();
@@ -188,8 +225,8 @@ test("idempotency records outlast a minute in which deleted data fills the memor
 describe("a write that has to wait for reclaiming", () => {
   const LARGE = UNIT.repeat(20);
 
-  async function startWaiting(followers = 2) {
-    const group = await startGroup({}, followers);
+  async function startWaiting(options: GroupOptions = {}) {
+    const group = await startGroup({}, options);
     await group.fillHash();
     const held = holdReclaiming();
     await group.ask("DEL", "old");
@@ -220,7 +257,7 @@ describe("a write that has to wait for reclaiming", () => {
   });
 
   test("has no deadline on a single node", async () => {
-    const { group, pause, held, waiting } = await startWaiting(0);
+    const { group, pause, held, waiting } = await startWaiting(SINGLE);
     await pause(10_000);
     expect(await stateOf(waiting)).toBe(PENDING);
     held.mockRestore();
@@ -233,6 +270,34 @@ describe("a write that has to wait for reclaiming", () => {
     for (const write of [() => group.outcome(waiting, 100), () => ask("SET", "later", LARGE)]) {
       expect(await kvErrorOf(write)).toMatchObject({ code: "not_enough_replicas" });
     }
+  });
+
+  test("gets the disk's error when that fails, and has room once the disk works", async () => {
+    const storages = newStorages();
+    const options = { ...SINGLE, createStorage: storages.create };
+    const { group, ask, pause, held, waiting } = await startWaiting(options);
+    storages.fail("leader");
+    held.mockRestore();
+    const error = await kvErrorOf(() => group.outcome(waiting));
+    expect(error).toMatchObject({ outcome: "refused", message: expect.stringContaining("disk") });
+    storages.mend("leader");
+    await pause(2_000);
+    await ask("SET", "page0", LARGE);
+  });
+
+  test("waits for a save that holds up reclaiming, and the save keeps its members", async () => {
+    const { group, ask, send, pause, fill, fillHash } = await startGroup({}, SINGLE);
+    await fillHash();
+    using save = new Snapshot(group.leader.node.group.replica, 0);
+    save.holdReclaimingAbove(UNIT.length);
+    await ask("DEL", "old");
+    await fill(90);
+    const waiting = send("MSET", "large", LARGE, "larger", LARGE);
+    await pause(10_000);
+    expect(await stateOf(waiting)).toBe(PENDING);
+    const saved = [...save.records()].flatMap((it) => (it?.kind === "members" ? it.members : []));
+    expect(saved).toHaveLength(MEMBERS.length);
+    await group.outcome(waiting);
   });
 
   test("is refused when its leader stops", async () => {
