@@ -1,0 +1,24 @@
+/** The free space of the volume that holds a directory. Each call asks the system. */
+import { statfsSync, statSync } from "node:fs";
+import { join } from "node:path";
+import { attempt } from "#base/attempt.ts";
+import { DATABASE_FILE } from "#base/data-names.ts";
+import { reserveFor } from "../contracts/interfaces/disk-space.ts";
+
+/** It is infinite if the volume does not report its size, so that only a failed write counts. */
+export function freeBytesIn(directory: string): number {
+  const volume = attempt(() => statfsSync(directory));
+  return volume?.blocks ? volume.bavail * volume.bsize : Number.POSITIVE_INFINITY;
+}
+
+/** A volume without a fixed number of inodes reports none at all. */
+export function lacksInodes(directory: string): boolean {
+  const volume = attempt(() => statfsSync(directory));
+  return volume !== undefined && volume.files > 0 && volume.ffree === 0;
+}
+
+/** How much other files may take beside the reserve of this data directory. It may be negative. */
+export function spareBytesIn(directory: string): number {
+  const databaseBytes = attempt(() => statSync(join(directory, DATABASE_FILE)).size) ?? 0;
+  return freeBytesIn(directory) - reserveFor(databaseBytes);
+}
