@@ -31,6 +31,8 @@ export class MovableClock implements Disposable {
       FAKETIME_NO_CACHE: "1",
       FAKETIME_DONT_FAKE_MONOTONIC: "1",
       FAKETIME_FORCE_MONOTONIC_FIX: "0",
+      // A step of a real clock does not change the times of existing files.
+      NO_FAKE_STAT: "1",
     };
     this.setOffset(0);
   }

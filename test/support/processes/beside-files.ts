@@ -32,7 +32,7 @@ export function launch(
   const port = freePort();
   const args = ["--bind", HOST, "--port", `${port}`, "--dir", directory, ...flags];
   const server = program
-    ? startKvnode([], { command: [program, ...args] })
+    ? startKvnode([], { env, command: [program, ...args] })
     : startKvnode(["redis-server", ...args], { env, command });
   const ask = async (command: string) => (await runCommands(port, [command.split(" ")]))[0];
   return {
