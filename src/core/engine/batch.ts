@@ -14,6 +14,7 @@ import { isUpgradeFirst } from "../contracts/protocol/protocol.ts";
 import { isMemberKey, KIND_AT } from "../entries/collections/member-entry.ts";
 import { CHUNKED_ABOVE } from "../entries/formats/chunks.ts";
 import type { Write } from "../entries/formats/entry.ts";
+import type { Version } from "../entries/formats/version.ts";
 import { sortByWords, WORD_BASE, WORD_BYTES } from "../entries/store/bulk-sort.ts";
 import type { Waiters } from "./blocking/waiters.ts";
 import { proposeBeforeRecord, proposeFirstChunk } from "./bug-effects.ts";
@@ -26,7 +27,13 @@ import type { KeyQueues } from "./key-queues.ts";
 import { type MemoryGuard, SMALL_WRITE_BYTES } from "./memory-guard.ts";
 import type { Receipts } from "./once/receipts.ts";
 import type { Polls } from "./polls.ts";
-import { type KeyFilter, type Request, rejectOrThrow, UNWRITTEN } from "./request.ts";
+import {
+  type KeyFilter,
+  type Request,
+  type RequestOutcome,
+  rejectOrThrow,
+  UNWRITTEN,
+} from "./request.ts";
 import { AwaitsRoom, type RoomWaits } from "./room-waits.ts";
 import type { StoredClock } from "./stored-clock.ts";
 import { ANY_KEY } from "./undeclared-keys.ts";
@@ -48,6 +55,8 @@ const COMMIT_MS_PER_WRITE = 0.004;
 interface Participant {
   readonly request: Request;
   readonly wrote: boolean;
+  /** Whether it has not even tried to write. */
+  readonly isRead: boolean;
   /** The error that its evaluation ended with, if any. */
   readonly error: KvError | undefined;
 }
@@ -139,7 +148,8 @@ export class Batch implements Waiter, KeyFilter, OpenBatch {
     if (this.#writes?.get(key) !== undefined) return true;
     const { traced } = this.#parts;
     const sequence = traced.size > 0 ? traced.get(key) : undefined;
-    return this.#leader.isCommitted(sequence ?? this.#leader.replica.sequenceOf(key));
+    const leader = this.#leader;
+    return leader.isCommitted(sequence ?? leader.replica.sequenceOf(key)) || leader.showsUnstored;
   }
 
   /** Whether the key is uncommitted, or other requests have been waiting for it. */
@@ -229,6 +239,9 @@ export class Batch implements Waiter, KeyFilter, OpenBatch {
 
   #join(request: Request, view: View, error: KvError | undefined): void {
     const wrote = view.writes.items.length > 0;
+    const isRead = !wrote && !view.hasWriteCommand && request.isRead === true;
+    // A write that changes nothing would confirm the unstored one that it repeats.
+    if (!wrote && !isRead && this.#leader.showsUnstored) throw this.#leader.refusal;
     if (INJECTED_BUG === "round-split" && wrote) {
       const earlier = new Batch(this.#parts);
       for (const one of this.#participants.splice(0)) earlier.#participants.push(one);
@@ -245,7 +258,7 @@ export class Batch implements Waiter, KeyFilter, OpenBatch {
       return;
     }
     request.timing?.startQuorum(this.#leader);
-    if (!request.staysOut) this.#participants.push({ request, wrote, error });
+    if (!request.staysOut) this.#participants.push({ request, wrote, isRead, error });
     if (view.traces) this.#keep(view.traces);
     const { touchedBytes, writtenBytes, membersRead, membersExamined } = view.work;
     const bytes =
@@ -292,18 +305,21 @@ export class Batch implements Waiter, KeyFilter, OpenBatch {
   }
 
   committed(acks: number, required: number): void {
-    const version = { epoch: this.#leader.epoch, sequence: this.#sequence };
-    const outcome = { version, acks, required };
-    for (const { request, error } of this.#participants) {
-      if (error === undefined) request.resolve(outcome);
-      else request.reject(error);
-    }
+    const outcome = { version: this.#version, acks, required };
+    for (const participant of this.#participants) answer(participant, outcome);
   }
 
   indeterminate(error: KvError): void {
-    for (const { request, wrote } of this.#participants) {
-      request.reject(wrote ? error : asRefusal(error));
+    const outcome = { ...UNWRITTEN, version: this.#version };
+    for (const participant of this.#participants) {
+      const { request, wrote, isRead } = participant;
+      if (isRead && this.#leader.showsUnstored) answer(participant, outcome);
+      else request.reject(wrote ? error : asRefusal(error));
     }
+  }
+
+  get #version(): Version {
+    return { epoch: this.#leader.epoch, sequence: this.#sequence };
   }
 
   /** A member that was added and removed within the batch needs no tombstone. */
@@ -358,6 +374,11 @@ export class Batch implements Waiter, KeyFilter, OpenBatch {
     if (error === undefined) request.resolve(UNWRITTEN);
     else request.reject(error);
   }
+}
+
+function answer({ request, error }: Participant, outcome: RequestOutcome): void {
+  if (error === undefined) request.resolve(outcome);
+  else request.reject(error);
 }
 
 /**

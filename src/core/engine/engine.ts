@@ -154,6 +154,10 @@ class LeaderEngine implements Engine {
     this.#parts.roomWaits.review(this.#expiredMs);
   }
 
+  showUnstored(): void {
+    this.#advance();
+  }
+
   tick(): void {
     this.#parts.receipts.release();
     this.#expiry.tick();
@@ -237,14 +241,15 @@ class LeaderEngine implements Engine {
   #isReady(request: Request, batch: Batch): boolean {
     const { expensive } = request;
     if (this.#leader.isBacklogged) return false;
-    if (this.#standstill.isOn || this.#parts.sweep.isMarkUncommitted) return false;
+    const awaitsCommit = this.#standstill.isOn || this.#parts.sweep.isMarkUncommitted;
+    if (awaitsCommit && !this.#leader.showsUnstored) return false;
     if (this.#paused.size > 0 && this.#paused.has(request)) return false;
     // This comes first, because checking very many keys would use up every slice that it is given.
     if (expensive && this.#parts.interpreter.admits?.(expensive, this.#advance) === false) {
       return false;
     }
     if (!request.readsOnly(batch) || this.#serving.holdsKeyOf(request)) return false;
-    return !expensive || !this.#parts.cleanup.holdsBack(expensive);
+    return !expensive || !this.#parts.cleanup.holdsBack(expensive) || this.#leader.showsUnstored;
   }
 
   /** Whether a request may wait no longer: it has timed out, or its client has probably left. */

@@ -107,6 +107,7 @@ export class KeyListing {
   #findUncommitted(): Set<string> {
     const { replica, commitWatermark = replica.newest } = this.#source;
     const keys = new Set<string>();
+    if (this.#source.showsUnstored) return keys;
     for (const { key, value, sequence } of replica.outlinesAbove(commitWatermark)) {
       if (this.#source.isCommitted(sequence)) continue;
       keys.add(key);

@@ -35,6 +35,8 @@ export interface Request {
   readonly mayJoin: boolean;
   /** Whether its client learns versions, so that no later request may share its batch. */
   readonly versioned: boolean;
+  /** Whether its client only asks to read. A script may still turn out to write. */
+  readonly isRead?: boolean;
   /** Whether it sends no keyspace events. */
   readonly isSilent?: boolean;
   /** Whether it is the leader's own, so that no client has asked for its writes. */

@@ -56,7 +56,7 @@ export class Serving {
   /** Returns false if the key must be held. */
   #serveKey(ready: ReadyKey, batch: Batch, untilMs: number): boolean {
     const { leader, sweep } = this.#parts;
-    if (sweep.isMarkUncommitted) return false;
+    if (sweep.isMarkUncommitted && !leader.showsUnstored) return false;
     const { key, type } = ready;
     while ((batch.writes?.get(key) ?? leader.replica.outline(key))?.type === type) {
       const request = ready.next?.isParked ? ready.next : nextToTry(ready);

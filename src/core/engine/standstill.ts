@@ -26,7 +26,7 @@ export class Standstill {
   isNeededBy(ticket: Ticket): boolean {
     const { commitWatermark, sequence } = this.#leader;
     if (!ticket.request.isRepeated || commitWatermark >= sequence) return false;
-    if (!ticket.keys.includes(ANY_KEY)) return false;
+    if (!ticket.keys.includes(ANY_KEY) || this.#leader.showsUnstored) return false;
     this.#ticket = ticket;
     return true;
   }

@@ -1,6 +1,6 @@
 /** Evaluates a transaction: its records, its preconditions, and then its operations. */
 
-import type { KvError } from "#base/errors.ts";
+import { KvError } from "#base/errors.ts";
 import { INJECTED_BUG } from "../contracts/injected-bug.ts";
 import type { Recovery } from "../contracts/interfaces/engine.ts";
 import type { Proposer } from "../contracts/interfaces/proposer.ts";
@@ -11,6 +11,7 @@ import {
   keysIn,
   type Transaction,
   type TransactionAnswer,
+  UnstoredWrite,
 } from "../contracts/requests/transaction.ts";
 import { type Entry, versionOf } from "../entries/formats/entry.ts";
 import { isCollection, isText } from "../entries/formats/value.ts";
@@ -27,7 +28,7 @@ import {
 } from "./once/request-record.ts";
 import { forgotten } from "./once/retention.ts";
 import { OUTDATED, putSlot, recordedReply, slotKeyOf, storedSerial } from "./once/slot-record.ts";
-import { readsKey, runRequest } from "./operations/table.ts";
+import { mayWrite, readsKey, runRequest } from "./operations/table.ts";
 import type { KeyFilter, Request, RequestOutcome } from "./request.ts";
 import { assignVersion, type DraftResult } from "./results.ts";
 import { type View, wrongType } from "./view.ts";
@@ -45,7 +46,7 @@ export class TransactionRequest implements Request {
   readonly #leader: Proposer;
   readonly #recovery: Recovery<TransactionAnswer> | undefined;
   readonly #answer = Promise.withResolvers<TransactionAnswer>();
-  /** The commit watermark on arrival. The request sees every write up to it. */
+  /** The request sees every write up to this one, the last that was readable on its arrival. */
   readonly #from: number;
   /** Empty unless it was forwarded. */
   readonly #slotKey: string;
@@ -68,7 +69,7 @@ export class TransactionRequest implements Request {
     this.#transaction = transaction;
     this.#leader = leader;
     this.#recovery = recovery;
-    this.#from = leader.commitWatermark;
+    this.#from = leader.showsUnstored ? leader.sequence : leader.commitWatermark;
     this.#slotKey = transaction.attempt ? slotKeyOf(transaction.attempt) : "";
   }
 
@@ -190,6 +191,12 @@ export class TransactionRequest implements Request {
     return true;
   }
 
+  get isRead(): boolean {
+    const { operations, once } = this.#transaction;
+    const isScript = (it: Operation) => it.do === "call" && it.script !== undefined;
+    return once === undefined && operations.every((it) => !mayWrite(it) || isScript(it));
+  }
+
   get isSilent(): boolean {
     return this.#transaction.silent === true;
   }
@@ -251,8 +258,11 @@ export class TransactionRequest implements Request {
     }
   }
 
-  reject(error: unknown): void {
+  reject(cause: unknown): void {
     this.timing?.stop(this.#leader.monotonicMs());
+    const isUnstored =
+      cause instanceof KvError && cause.outcome === "indeterminate" && this.#leader.showsUnstored;
+    const error = isUnstored ? new UnstoredWrite(cause, this.#results) : cause;
     if (this.#recovery === undefined) this.#answer.reject(error);
     else this.#answer.resolve(this.#recovery.recover(error));
   }

@@ -128,6 +128,8 @@ export class View {
   client: number | undefined;
   /** Set for HTTP, where `inspect` serves a conditional read, and so keeps a key from eviction. */
   inspectsAsUse = false;
+  /** Set once a script has called a write command, even one that has changed nothing. */
+  hasWriteCommand = false;
   traces: Trace[] | undefined;
   /** Set if the request would queue for all of its undeclared keys, so `discovered` needs them. */
   holdsAll = false;

@@ -37,6 +37,8 @@ export interface GroupSettings extends TombstoneSettings {
   readonly linkQueueBytes: number;
   /** How many bytes of writes may be pending before new ones are rejected. */
   readonly pendingBytes: number;
+  /** Whether a node without peers answers reads while its disk fails; see leader/DESIGN.md. */
+  readonly readsOnFailedDisk?: boolean;
   /** Overrides THRIFT_AFTER_TURNS for the simulator, whose bursts of load are short. */
   readonly thriftAfterTurns?: number;
   /** Overrides all sizes of a catch-up for the simulator, whose states are tiny. */

@@ -98,6 +98,8 @@ export type GroupNodeSettings = SettingsOf<"leader" | "follower"> &
     readonly writeQuorum: number;
     /** Whether WRITE_QUORUM is unset. */
     readonly defaultQuorum: boolean;
+    /** See GroupSettings. */
+    readonly readsOnFailedDisk?: boolean;
   };
 
 export type WorkerSettings = SettingsOf<"worker"> &

@@ -72,7 +72,8 @@ function ofWorker(node: Node, { peers }: Parts): Standing {
   };
 }
 
-function faultOf({ journal, reachability }: Node): string | undefined {
-  if (journal.failure) return "has a full or failing disk";
+function faultOf({ journal, reachability, groups }: Node): string | undefined {
+  // A single node keeps its clients, which can still read and have nowhere else to go.
+  if (journal.failure && !groups.get(0)?.showsUnstored) return "has a full or failing disk";
   return reachability.cannotForward && "can't connect to its leader";
 }

@@ -52,6 +52,8 @@ export interface Engine {
   /** Whether any request is waiting for earlier writes to commit, or for memory. */
   readonly busy: boolean;
   committed(): void;
+  /** Runs the waiting requests, because `Proposer.showsUnstored` has become true. */
+  showUnstored(): void;
   /** Called about twice a second. */
   tick(): void;
   /** Evicts in the background until the data fits, as far as the policy allows. */

@@ -58,6 +58,11 @@ export interface Proposer {
    * to arrive, so the request has no deadline.
    */
   readonly isSingle: boolean;
+  /**
+   * Whether it is the only node, and answers reads although its disk has failed. They then see the
+   * writes that are uncommitted, and `refusal` is set.
+   */
+  readonly showsUnstored: boolean;
   /** Whether requests must wait for a commit, because a single node has too many pending writes. */
   readonly isBacklogged: boolean;
   /** Not part of `refusal`, because a full group still accepts deletes. */
@@ -110,6 +115,7 @@ export type ReadSource = Pick<Proposer, "replica" | "partition" | "clockMs" | "i
   readonly downtime: Pick<Downtime, "checkExpiry">;
   /** Absent if the reader never waits for uncommitted writes. */
   readonly commitWatermark?: number;
+  readonly showsUnstored?: boolean;
   readonly holdersOf?: Proposer["holdersOf"];
   /** Limits the memory of a request. By default, only the fixed limits apply. */
   readonly workBytesMax?: number;

@@ -73,6 +73,10 @@ export class WaitRequest implements Request, Waiting {
     return this.#state === "parked";
   }
 
+  get isRead(): boolean {
+    return !this.wait.call.writes;
+  }
+
   get staysOut(): boolean {
     return this.#state === "parked" || this.#state === "ended";
   }

@@ -204,6 +204,11 @@ export class Group implements Participant {
     return this.#state.storageFailure;
   }
 
+  /** See Proposer. */
+  get showsUnstored(): boolean {
+    return this.leader?.proposer.showsUnstored === true;
+  }
+
   /**
    * Whether this replica has been out of contact with the group for longer than a failover takes.
    */

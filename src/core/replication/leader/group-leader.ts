@@ -439,6 +439,6 @@ export class GroupLeader {
   }
 
   storageFailed(): void {
-    this.#proposer.markIndeterminate("storage failed");
+    this.#proposer.storageFailed();
   }
 }

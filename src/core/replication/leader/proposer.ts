@@ -61,7 +61,7 @@ export class LeaderProposer implements Proposer {
     this.epoch = leader.epoch;
     this.partition = leader.assigned ? parts.group : undefined;
     this.downtime = parts.leaderClock;
-    this.reads = new Reads(parts);
+    this.reads = new Reads(parts, this);
     this.quorumChange = new QuorumChange(parts);
     this.handover = new Handover(clock, {
       busy: () => leader.pendingCount > 0,
@@ -179,8 +179,18 @@ export class LeaderProposer implements Proposer {
   }
 
   get isSingle(): boolean {
+    return this.#isAlone && this.#hasNoPeer;
+  }
+
+  get showsUnstored(): boolean {
+    const { host, readsOnFailedDisk = false } = this.#parts;
+    if (host.storageFailure === undefined) return false;
+    return readsOnFailedDisk && this.#needsNoFollower && this.#hasNoPeer;
+  }
+
+  get #hasNoPeer(): boolean {
     const { assigned, followers } = this.#parts.leader;
-    return this.#isAlone && !assigned && followers.every(({ removed }) => removed);
+    return !assigned && followers.every(({ removed }) => removed);
   }
 
   get isBacklogged(): boolean {
@@ -231,6 +241,13 @@ export class LeaderProposer implements Proposer {
     this.handover.check();
   }
 
+  storageFailed(): void {
+    this.markIndeterminate("storage failed");
+    if (!this.showsUnstored) return;
+    this.reads.showUnstored();
+    this.engine.showUnstored();
+  }
+
   end(why: "stops" | "deposed"): void {
     this.#cancelSweep?.();
     this.memory.end();
@@ -255,9 +272,12 @@ export class LeaderProposer implements Proposer {
 
   /** Whether everything that is pending completes with this node's next commit, however late. */
   get #isAlone(): boolean {
-    const { leader, host } = this.#parts;
-    const { writes, membership } = leader.quorum;
-    return writes === 0 && membership?.outgoing === undefined && host.storageFailure === undefined;
+    return this.#needsNoFollower && this.#parts.host.storageFailure === undefined;
+  }
+
+  get #needsNoFollower(): boolean {
+    const { writes, membership } = this.#parts.leader.quorum;
+    return writes === 0 && membership?.outgoing === undefined;
   }
 
   #scheduleSweep(): void {

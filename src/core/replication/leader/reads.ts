@@ -6,6 +6,7 @@
 
 import { KvError } from "#base/errors.ts";
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
+import type { Proposer } from "../../contracts/interfaces/proposer.ts";
 import { FLUSH_KEY } from "../../entries/flush-marks.ts";
 import { withChunksJoined } from "../../entries/formats/chunks.ts";
 import type { Entry } from "../../entries/formats/entry.ts";
@@ -35,6 +36,7 @@ interface RoundWaits {
 
 export class Reads {
   readonly #parts: SendingParts;
+  readonly #proposer: Pick<Proposer, "showsUnstored">;
   /** The reads that wait for an entry to commit, by its sequence number. */
   readonly #commits = new Map<number, ClientWait[]>();
   /**
@@ -43,8 +45,9 @@ export class Reads {
    */
   #rounds: RoundWaits[] = [];
 
-  constructor(parts: SendingParts) {
+  constructor(parts: SendingParts, proposer: Pick<Proposer, "showsUnstored">) {
     this.#parts = parts;
+    this.#proposer = proposer;
   }
 
   get busy(): boolean {
@@ -53,16 +56,15 @@ export class Reads {
 
   /** Resolves to the key's committed value after confirming that this node is still the leader. */
   async read(key: string, deadlineMs: number): Promise<Entry | undefined> {
-    const { leader, leadership } = this.#parts;
     await this.confirmed(deadlineMs);
-    const { replica } = leadership;
+    const { replica } = this.#parts.leadership;
     const stored = replica.get(key);
     const entry = stored && withChunksJoined(stored, replica);
     // A hidden key is absent only once its flush is committed.
     const sequence = replica.isHidden(key) ? replica.sequenceOf(FLUSH_KEY) : entry?.sequence;
-    if (sequence !== undefined && !leader.isCommitted(sequence)) {
+    if (sequence !== undefined && !this.#isReadable(sequence)) {
       await enlist(this.#commits.getOrInsert(sequence, []), deadlineMs);
-      assertRule(leader.isCommitted(sequence), "a linearizable read sees only commits");
+      assertRule(this.#isReadable(sequence), "a linearizable read sees only commits");
     }
     return entry;
   }
@@ -74,6 +76,15 @@ export class Reads {
       this.#commits.delete(sequence);
       resolveAll(waits);
     }
+  }
+
+  /** Completes all reads that wait for a commit, because the node now shows unstored writes. */
+  showUnstored(): void {
+    for (const sequence of this.#commits.keys()) this.committed(sequence);
+  }
+
+  #isReadable(sequence: number): boolean {
+    return this.#parts.leader.isCommitted(sequence) || this.#proposer.showsUnstored;
   }
 
   /** Completes the reads whose heartbeat is confirmed. Called when one is sent or answered. */

@@ -1,5 +1,6 @@
 /** Assembles the service of a group member. */
 
+import { KvError } from "#base/errors.ts";
 import type { ProcessClock } from "#base/scheduling/process-clock.ts";
 import type { LeaderForward } from "../../contracts/interfaces/forward-port.ts";
 import type { KvService, ListPage } from "../../contracts/interfaces/service.ts";
@@ -107,6 +108,7 @@ function listHere(here: Ranges, page: ListOptions, atLeader: () => ReturnType<Ra
 function groupRanges({ group, clock }: Node, topology: GroupTopology): Ranges {
   function watch(options: WatchOptions) {
     topology.checkReadable();
+    if (group.showsUnstored) throw watchesNeedDisk(group.storageFailure as Error);
     if (options.requireLeader && group.cutOff) throw cutOffError();
     return group.watches.watch(options);
   }
@@ -128,6 +130,12 @@ function groupRanges({ group, clock }: Node, topology: GroupTopology): Ranges {
       return { watch: watch({ prefix: EVERY_DATABASE, after: undefined }), format };
     },
   };
+}
+
+/** A watcher keeps its state across a crash, so it must not see what a crash can undo. */
+function watchesNeedDisk(failure: Error): KvError {
+  const advice = "Until then, this node starts no watch, and only a backup with level=local.";
+  return new KvError({ code: "storage_failed", message: `${failure.message} ${advice}` });
 }
 
 /** Presents the other members as holders of one partition, with their URLs as IDs. */

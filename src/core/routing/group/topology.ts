@@ -65,7 +65,7 @@ export class GroupTopology implements Topology {
   checkReadable(): void {
     this.checkMember();
     const { journal, notMember } = this.#node;
-    if (journal.failure !== undefined) {
+    if (journal.failure !== undefined && !this.#group.showsUnstored) {
       // Memory may be ahead of the disk, and a crash would lose entries that clients have read.
       const message = `${journal.failure.message} Read from another node until that is fixed.`;
       throw new KvError({ code: "storage_failed", message });

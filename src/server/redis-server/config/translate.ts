@@ -103,6 +103,7 @@ export function translate(config: RedisConfig, env: Environment, terminal = fals
       redisParameters: parameters,
       dataMemoryBytes: limits.MAX_MEMORY ?? node.maxMemoryBytes,
       reportedMemory: "data",
+      readsOnFailedDisk: !isMember,
     },
     described: {
       ...(opensHttp ? read.described : withoutHttp(read.described)),

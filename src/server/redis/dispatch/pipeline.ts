@@ -5,7 +5,11 @@
 
 import { UNSTOPPABLE } from "#base/scheduling/time-slice.ts";
 import type { Operation } from "#core/contracts/requests/operations.ts";
-import { isTouchesTooMuch, mayPassAlone } from "#core/contracts/requests/transaction.ts";
+import {
+  isTouchesTooMuch,
+  mayPassAlone,
+  UnstoredWrite,
+} from "#core/contracts/requests/transaction.ts";
 import { mayWrite } from "#core/engine/operations/table.ts";
 import { commandOf } from "../commands/table/table.ts";
 import { argumentBytesOf, type Part, sharesOf } from "../commands/toolkit/plans.ts";
@@ -144,15 +148,19 @@ export class Pipeline implements Part {
     });
   }
 
-  /** A part without operations, such as PUBLISH, does not depend on the writes around it. */
+  /**
+   * A part without operations, such as PUBLISH, does not depend on the writes around it. A read
+   * keeps its result if the node shows unstored writes.
+   */
   #fail(error: unknown): Promise<Reply> {
     const failure = errorReply(error);
     this.failure = failure;
-    return this.#replyInOrder((part) =>
-      part.operations.length === 0
-        ? part.reply([], this.#client)
-        : (part.replyToError?.(error) ?? failure),
-    );
+    const shares = error instanceof UnstoredWrite ? sharesOf(this.#parts, error.results) : [];
+    return this.#replyInOrder((part, at) => {
+      if (part.operations.length === 0) return part.reply([], this.#client);
+      const share = part.operations.some(mayWrite) ? undefined : shares[at];
+      return share ? part.reply(share, this.#client) : (part.replyToError?.(error) ?? failure);
+    });
   }
 
   /** A message may have many subscribers, and may have to wait for a slow node. */

@@ -179,6 +179,7 @@ export class ScriptSession implements InScript, ScriptHost {
   }
 
   #execute(command: NamedCommand, args: Args): Reply {
+    if (command.needs === "write") this.view.hasWriteCommand = true;
     if (command.removes) this.view.work.startRemoval();
     this.view.checked.reset("");
     switch (command.kind) {

@@ -110,7 +110,8 @@ export class Download {
     const { clock, settings } = this.#parts.node;
     const { signal } = this.#stop;
     await leader.confirmLeadership();
-    const isOver = () => signal.aborted || leader.commitWatermark >= sequence;
+    const isOver = () =>
+      signal.aborted || leader.commitWatermark >= sequence || leader.showsUnstored;
     do await poll(clock, isOver, { timeoutMs: settings.replicationTimeoutMs });
     while (!isOver() && leader.isSingle);
     if (!isOver()) this.fail(leader.refusal?.message ?? UNCOMMITTED);

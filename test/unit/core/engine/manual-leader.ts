@@ -19,6 +19,7 @@ export const DEADLINE_MS = 5_000;
 
 export class ManualLeader implements Proposer {
   isSingle = false;
+  showsUnstored = false;
   readonly isBacklogged = false;
   readonly replica: Replica;
   readonly epoch = 2;
