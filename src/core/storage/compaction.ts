@@ -2,14 +2,17 @@
  * Returns disk space to the system in short steps between commits: it empties and truncates the log
  * and the WAL of a quiet node, deletes dropped sides, and rewrites an oversized database.
  */
-import { statfsSync, statSync } from "node:fs";
+import { statSync } from "node:fs";
 import { dirname } from "node:path";
-import { type Compacting, StorageError } from "../contracts/interfaces/storage.ts";
+import { reserveFor } from "../contracts/interfaces/disk-space.ts";
+import type { Compacting, StorageError } from "../contracts/interfaces/storage.ts";
 import type { Deferral } from "./deferral.ts";
+import { DiskFull } from "./disk-error.ts";
 import type { LoggedCommits } from "./logged-commits.ts";
 import { Rewrite } from "./rewrite.ts";
 import type { Sides } from "./sides.ts";
 import type { Tables } from "./tables.ts";
+import { freeBytesIn } from "./volume.ts";
 import { walBytes } from "./wal.ts";
 
 const MIB = 1024 * 1024;
@@ -29,10 +32,6 @@ const QUIET_BYTES = 64 * 1024;
 const OVERSIZED = 2;
 /** The multiple for free pages and dropped sides, which are certain to be waste. */
 const OVERSIZED_BY_WASTE = 1.5;
-/** Background work leaves this much of the disk to commits. */
-const RESERVED_BYTES = 16 * MIB;
-/** Work that takes much space begins only if it leaves this much: the log and the WAL at work. */
-export const COMMIT_ROOM_BYTES = 2 * RESERVED_BYTES;
 /** How many passes go without a rewrite after one has failed. */
 const PASSES_AFTER_FAILURE = 600;
 /** How many rows of a dropped side one step deletes. Each may be on a page of its own. */
@@ -74,15 +73,19 @@ export class Compaction {
     if (mustRewrite || mustShrink) yield* logged.emptying();
     else yield* logged.catchingUp();
     const result = mustRewrite ? yield* this.#rewriteIfRoom(liveBytes) : undefined;
-    while (connected().sides.dirty && !logged.failed) {
-      this.#sweep();
-      emptyWalIfShort(connected().tables, path);
-      yield;
-    }
+    yield* this.#sweeping();
     if (isQuiet && !logged.failed && (mustShrink || walBytes(path) > keptBytes)) {
       connected().tables.transactions.emptyWalSoon();
     }
     return result;
+  }
+
+  /** See DiskSpace. It may run beside a pass. */
+  *settling(): Generator<undefined> {
+    const { logged, connected } = this.#parts;
+    yield* logged.emptying();
+    yield* this.#sweeping();
+    if (!logged.failed) connected().tables.transactions.emptyWal();
   }
 
   /** The file's expected size after a rewrite, or undefined if none is due. */
@@ -108,11 +111,12 @@ export class Compaction {
     const { path, logged } = this.#parts;
     const packedBytes = this.#rewrittenBytes(liveBytes);
     if (packedBytes === undefined || logged.failed) return undefined;
-    const neededBytes = Math.ceil(packedBytes) + COMMIT_ROOM_BYTES;
-    if (freeDiskBytes(path) < neededBytes) return { type: "no-room", neededBytes };
+    // The second reserve is for the writes that arrive meanwhile.
+    const neededBytes = Math.ceil(packedBytes) + 2 * reserveFor(packedBytes);
+    if (freeBytesIn(dirname(path)) < neededBytes) return { type: "no-room", neededBytes };
     const beforeBytes = this.#parts.connected().tables.bytes;
     this.#passesToSkip = PASSES_AFTER_FAILURE;
-    const isReplaced = yield* this.#rewrite();
+    const isReplaced = yield* this.#rewrite(packedBytes);
     this.#passesToSkip = 0;
     if (!isReplaced) return undefined;
     const afterBytes = statSync(path).size;
@@ -121,13 +125,13 @@ export class Compaction {
   }
 
   /** Returns false if a failed commit or a migration has canceled the rewrite. */
-  *#rewrite(): Generator<undefined, boolean> {
+  *#rewrite(packedBytes: number): Generator<undefined, boolean> {
     const { path, connected, replaceFile, deferral } = this.#parts;
     const { tables, sides } = connected();
     const rewrite = new Rewrite(tables, path, deferral);
     try {
       while (rewrite.isActive() && rewrite.step(sides.kept)) {
-        if (spareDiskBytes(path) < 0) throw nearlyFull(path);
+        if (isShortOfDisk(path, packedBytes)) throw nearlyFull(path);
         yield;
       }
       if (!rewrite.isActive()) return false;
@@ -141,6 +145,15 @@ export class Compaction {
       return true;
     } finally {
       rewrite.cancel();
+    }
+  }
+
+  *#sweeping(): Generator<undefined> {
+    const { logged, connected, path } = this.#parts;
+    while (connected().sides.dirty && !logged.failed) {
+      this.#sweep();
+      emptyWalIfShort(connected().tables, path);
+      yield;
     }
   }
 
@@ -160,20 +173,16 @@ function ratioOf(fileBytes: number, liveBytes: number): number {
   return Math.max(1, fileBytes / Math.max(1, liveBytes));
 }
 
-export function freeDiskBytes(path: string): number {
-  const { bavail, bsize } = statfsSync(dirname(path));
-  return bavail * bsize;
-}
-
-export function spareDiskBytes(path: string): number {
-  return freeDiskBytes(path) - RESERVED_BYTES;
+/** Whether background work has used up its room, beside this much data. */
+export function isShortOfDisk(path: string, dataBytes: number): boolean {
+  return freeBytesIn(dirname(path)) < reserveFor(dataBytes);
 }
 
 /** Background work that reuses the database's pages then needs no more room than one step does. */
-export function emptyWalIfShort({ transactions }: Tables, path: string): void {
-  if (spareDiskBytes(path) < 0) transactions.emptyWal();
+export function emptyWalIfShort({ transactions, bytes }: Tables, path: string): void {
+  if (isShortOfDisk(path, bytes) && walBytes(path) > reserveFor(0) / 8) transactions.emptyWal();
 }
 
 export function nearlyFull(path: string): StorageError {
-  return new StorageError(`The disk that holds ${path} is nearly full; free some space.`);
+  return new DiskFull(`The disk that holds ${path} is nearly full; free some space.`);
 }

@@ -3,6 +3,7 @@ import { SQLiteError } from "bun:sqlite";
 import { dirname } from "node:path";
 import { type Damage, StorageError } from "../contracts/interfaces/storage.ts";
 import { adviceFor } from "./refused-access.ts";
+import { lacksInodes } from "./volume.ts";
 
 /** The advice for a node's file that can't be trusted. */
 export const RECOVERY_ADVICE =
@@ -16,6 +17,9 @@ export function damageError(
 ): StorageError {
   return new StorageError(`${problem}; ${advice}.`, { ...options, damage, problem });
 }
+
+/** A write has failed for lack of space. */
+export class DiskFull extends StorageError {}
 
 /** A row whose checksum does not match its contents. `message` identifies the row. */
 export class DamagedRow extends Error {}
@@ -42,7 +46,13 @@ export function toStorageError(
   const problem = corruptionOf(error, path);
   if (problem) return damageError("corrupt", problem, { advice: recoveryAdvice, cause: error });
   const message = messageOf(error, path);
-  return message === undefined ? error : new StorageError(message, { cause: error });
+  if (message === undefined) return error;
+  const isFull = primaryCodeOf(error) === "FULL" || isNoSpace((error as { code?: unknown }).code);
+  return new (isFull ? DiskFull : StorageError)(message, { cause: error });
+}
+
+function isNoSpace(code: unknown): boolean {
+  return code === "ENOSPC" || code === "EDQUOT";
 }
 
 /** Like `toStorageError`, but while opening a file, any unknown SQLite error means damage. */
@@ -94,9 +104,10 @@ function messageOf(error: unknown, path: string): string | undefined {
 function systemMessageOf(error: unknown, path: string): string | undefined {
   const { code, syscall } = (error ?? {}) as { code?: unknown; syscall?: unknown };
   if (typeof code !== "string" || typeof syscall !== "string") return undefined;
-  if (code === "ENOSPC" || code === "EDQUOT") {
-    return `The disk that holds ${path} is full (${code}); free some space.`;
+  if (code === "ENOSPC" && syscall !== "write" && lacksInodes(dirname(path))) {
+    return `The disk that holds ${path} is full (${code}): it has no free inodes; remove some files.`;
   }
+  if (isNoSpace(code)) return `The disk that holds ${path} is full (${code}); free some space.`;
   const advice = adviceFor(code, dirname(path)) ?? "check its health and quotas";
   return `The disk that holds ${path} is failing (${code}); ${advice}.`;
 }

@@ -4,11 +4,12 @@
  * only if it is whole and has the hash of the database.
  */
 import { closeSync, existsSync, openSync, readSync, statSync } from "node:fs";
+import { dirname } from "node:path";
 import { named } from "#base/terms.ts";
 import { Replica } from "../entries/replica.ts";
-import { COMMIT_ROOM_BYTES, freeDiskBytes } from "./compaction.ts";
 import { imagePathOf, logPathsOf, removeImage } from "./data-directory.ts";
 import { FRAME_BYTES, FrameReader, FrameWriter, NoImage } from "./image-stream.ts";
+import { ampleBytesIn } from "./volume.ts";
 import { walBytes } from "./wal.ts";
 
 export interface Image {
@@ -29,7 +30,7 @@ export function writeImage(image: Image, context: ImageContext, isLate: () => bo
   const { databasePath, build, maxMemoryBytes } = context;
   const bytes = image.replicas.values().reduce((sum, replica) => sum + replica.imageBytes, 0);
   // It must leave as much space free as it takes.
-  if (freeDiskBytes(databasePath) < 2 * bytes + COMMIT_ROOM_BYTES) {
+  if (ampleBytesIn(dirname(databasePath)) < 2 * bytes) {
     throw new NoImage("The disk has too little free space.");
   }
   const checkTime = () => {

@@ -9,7 +9,10 @@
  * A span outgrows its limit if one record does, or if the previous span is not yet checkpointed. So
  * an append never has to do more of a checkpoint than its own size warrants.
  */
+import { dirname } from "node:path";
 import { attempt } from "#base/attempt.ts";
+import { runAtOnce } from "#base/scheduling/time-slice.ts";
+import { type DiskUse, ROW_SPACE } from "../contracts/interfaces/disk-space.ts";
 import { CheckpointBacklog } from "./checkpoint-backlog.ts";
 import { checkpointSteps } from "./checkpoint-steps.ts";
 import { CommitLog, removeLog } from "./commit-log.ts";
@@ -19,8 +22,10 @@ import type { LoggedChange } from "./log-record.ts";
 import { readLog } from "./read-log.ts";
 import { SpanCheckpoint } from "./span-checkpoint.ts";
 import type { Tables } from "./tables.ts";
+import { freeBytesIn } from "./volume.ts";
+import { walBytes } from "./wal.ts";
 
-/** A span is half the size of the database, within these limits; see `#measure`. */
+/** A span is half the size of the database, within these limits; see `#sizeSpan`. */
 const SPAN_BYTES_MIN = 8 * 1024 * 1024;
 const SPAN_BYTES_MAX = 32 * 1024 * 1024;
 /** Urgent commits do no checkpoint work until their span has this size. */
@@ -33,6 +38,10 @@ const LEAD = 1 / 8;
 const LEAD_MIN = 1 / 32;
 /** The size of a background step, relative to one in a commit. */
 const BACKGROUND_SCALE = 1 / 4;
+/** The shares of the free disk space that one span and the WAL may take; see SPACE.md. */
+const DISK_SHARE = { span: 1 / 16, wal: 1 / 8 };
+/** They are sized for this much space even if there is less. */
+const DISK_BYTES_MIN = 1024 * 1024;
 
 /** The maximum size of a span in a process with this memory limit. */
 export function spanBytesFor(maxMemoryBytes = Number.POSITIVE_INFINITY, isSingle = false): number {
@@ -48,7 +57,10 @@ export class LoggedCommits {
   #tables: Tables;
   /** Created at the first commit. */
   #log: CommitLog | undefined;
-  #spanBytesMax = 0;
+  /** The size of a span on a disk with enough space. */
+  #usualSpanBytes = SPAN_BYTES_MIN;
+  /** The disk space that is left for the log and the WAL, as of the last `measure`. */
+  #diskBytes = Number.POSITIVE_INFINITY;
   #backlog = new CheckpointBacklog();
   #checkpointing: SpanCheckpoint | undefined;
   /**
@@ -79,6 +91,7 @@ export class LoggedCommits {
     const tables = this.#tables;
     const start = tables.log;
     if (start !== undefined) {
+      this.measure();
       const found = new CheckpointBacklog();
       const need = tables.transactions.stamp.log;
       const laterRows = isSingle && need.salt === start.salt ? new LaterRows() : undefined;
@@ -90,7 +103,7 @@ export class LoggedCommits {
         yield;
       }
       if (laterRows !== undefined) yield* laterRows.checking(tables, this.#databasePath);
-      for (const { side, keys } of checkpointSteps(found)) {
+      for (const { side, keys } of checkpointSteps(found, () => this.#stepScale)) {
         const some = () => found.write(tables.writer, side, keys);
         if (keys.length > 0) tables.transaction(some, { synced: false });
         yield;
@@ -99,7 +112,10 @@ export class LoggedCommits {
       for (const change of last) lastCommit.add(change);
       const rest = () => {
         for (const [group, text] of found.records) tables.putRecord(group, text);
-        this.#checkpoint(lastCommit);
+        for (const { side, keys } of checkpointSteps(lastCommit)) {
+          lastCommit.write(tables.writer, side, keys);
+        }
+        for (const [group, text] of lastCommit.records) tables.putRecord(group, text);
         tables.log = undefined;
       };
       tables.transaction(rest, { synced: true });
@@ -115,7 +131,13 @@ export class LoggedCommits {
     const isDeferred = this.#deferral.isOn();
     if (!isDeferred) log.syncNow();
     const record = log.encode(changes);
-    if (isUrgent && log.spanBytes + record.length <= this.#spanBytesLimit) {
+    if (record.length > this.#spanBytesMax) {
+      this.measure(record.length);
+      // Earlier deletes must free their pages first, and earlier records their files.
+      if (this.#isDiskShort) runAtOnce(this.emptying());
+    }
+    const urgentBytesMax = Math.min(this.#spanBytesLimit, DISK_SHARE.span * this.#diskBytes);
+    if (isUrgent && log.spanBytes + record.length <= urgentBytesMax) {
       this.#postponed = true;
     } else {
       // Checkpoint before appending, so that a failure is attributed to this commit.
@@ -179,6 +201,20 @@ export class LoggedCommits {
     return this.#log?.fileBytes ?? 0;
   }
 
+  /** Reads the use of the disk, and sizes the log and the WAL for it and for one more record. */
+  measure(recordBytes = 0): DiskUse {
+    const { bytes, freeBytes: freePageBytes, transactions } = this.#tables;
+    const freeBytes = freeBytesIn(dirname(this.#databasePath));
+    const logFileBytes = this.fileBytes + walBytes(this.#databasePath);
+    const loggedBytes = (this.#log?.spanBytes ?? 0) + (this.#checkpointing?.spanBytes ?? 0);
+    const owedBytes = ROW_SPACE * loggedBytes;
+    const growthBytes = Math.max(0, owedBytes + ROW_SPACE * recordBytes - freePageBytes);
+    const leftBytes = freeBytes + logFileBytes - recordBytes - growthBytes;
+    this.#diskBytes = Math.max(DISK_BYTES_MIN, leftBytes);
+    transactions.walBytesMax = DISK_SHARE.wal * this.#diskBytes;
+    return { freeBytes, logFileBytes, dataBytes: bytes - freePageBytes, freePageBytes, owedBytes };
+  }
+
   /**
    * Checkpoints what is in the log without waiting for more commits, and truncates its files.
    * Commits may run between the steps.
@@ -227,7 +263,7 @@ export class LoggedCommits {
   /** Takes an overdue checkpoint up to its next sync, so that writers wait until it has ended. */
   afterSync(): void {
     while (this.#checkpointing?.isOverdue && !this.failed && !this.awaitsSync) {
-      this.#advance(this.#checkpointing, 1, true);
+      this.#advance(this.#checkpointing, this.#stepScale, true);
     }
   }
 
@@ -242,9 +278,10 @@ export class LoggedCommits {
    */
   transaction(work: () => void, droppedSides: readonly number[] = []): void {
     const log = this.#log;
+    const finishCheckpoint = this.#beginFullCheckpoint(droppedSides);
     const all = () => {
       if (log !== undefined) {
-        this.#checkpointAll(droppedSides);
+        finishCheckpoint();
         // This also ensures that whatever a failed append left in the log is never replayed.
         this.#tables.log = log.next;
       }
@@ -256,6 +293,8 @@ export class LoggedCommits {
     log?.skip();
     this.#checkpointing = undefined;
     this.#backlog = new CheckpointBacklog();
+    // The commit has succeeded. After a failure here, the next one goes to the tables too.
+    attempt(() => this.#trimIfShort());
   }
 
   /** Runs `work` in a synced transaction of its own. The log must still apply afterward. */
@@ -272,18 +311,19 @@ export class LoggedCommits {
   close(): void {
     const log = this.#log;
     if (log === undefined) return;
-    this.#log = undefined;
-    const all = () => {
-      this.#checkpointAll();
-      this.#tables.log = undefined;
-    };
     try {
+      const finishCheckpoint = this.#beginFullCheckpoint();
+      const all = () => {
+        finishCheckpoint();
+        this.#tables.log = undefined;
+      };
       this.#tables.transaction(all, { synced: true });
       removeLog(this.#databasePath);
     } catch (error) {
       attempt(() => log.syncNow());
       throw error;
     } finally {
+      this.#log = undefined;
       log.close();
     }
   }
@@ -300,7 +340,7 @@ export class LoggedCommits {
       log.close();
       throw error;
     }
-    this.#measure();
+    this.#sizeSpan();
     return log;
   }
 
@@ -308,9 +348,9 @@ export class LoggedCommits {
   #turn(log: CommitLog): void {
     const { spanBytes } = log;
     const backlog = this.#backlog;
+    this.#sizeSpan();
     log.turn();
     this.#backlog = new CheckpointBacklog();
-    this.#measure();
     this.#checkpointing = new SpanCheckpoint(backlog, {
       log,
       later: this.#backlog,
@@ -325,9 +365,31 @@ export class LoggedCommits {
    * Sizes the span. In a larger one, more rows share a page or are overwritten before the
    * checkpoint. A smaller one makes crash recovery and shutdown faster.
    */
-  #measure(): void {
+  #sizeSpan(): void {
     const bytes = Math.max(SPAN_BYTES_MIN, this.#tables.bytes / 2);
-    this.#spanBytesMax = Math.min(bytes, SPAN_BYTES_MAX, this.#spanBytesLimit);
+    this.#usualSpanBytes = Math.min(bytes, SPAN_BYTES_MAX, this.#spanBytesLimit);
+    this.measure();
+  }
+
+  get #spanBytesMax(): number {
+    return Math.min(this.#usualSpanBytes, DISK_SHARE.span * this.#diskBytes);
+  }
+
+  get #isDiskShort(): boolean {
+    return DISK_SHARE.span * this.#diskBytes < Math.max(SPAN_BYTES_MIN, this.#usualSpanBytes);
+  }
+
+  /** Each row of a step may add several pages to the WAL. */
+  get #stepScale(): number {
+    return this.#isDiskShort ? BACKGROUND_SCALE : 1;
+  }
+
+  /** Gives up what a large record or an emptier disk has left. No checkpoint may be in progress. */
+  #trimIfShort(): void {
+    if (!this.#isDiskShort) return;
+    const { transactions } = this.#tables;
+    if (this.fileBytes > 4 * DISK_SHARE.span * this.#diskBytes) this.#log?.trim();
+    if (walBytes(this.#databasePath) > 2 * transactions.walBytesMax) transactions.emptyWal();
   }
 
   /** Does the part of the checkpoint that is due with the next record. */
@@ -337,7 +399,8 @@ export class LoggedCommits {
     const due = checkpointing.schedule(recordBytes);
     while (this.#checkpointing !== undefined && checkpointing.weightDone <= due) {
       if (this.awaitsSync && this.#deferral.isOn()) break;
-      this.#advance(checkpointing, 1, false);
+      this.#advance(checkpointing, this.#stepScale, false);
+      if (this.#isDiskShort) this.#tables.transactions.checkpointIfFull();
     }
     this.#tables.transactions.checkpointIfFull();
   }
@@ -355,22 +418,54 @@ export class LoggedCommits {
   #advance(checkpointing: SpanCheckpoint, scale: number, isBackground: boolean): void {
     // If this throws, a step is lost, and only `transaction` can make up for it.
     this.#failed = true;
-    if (checkpointing.advance(scale, isBackground)) this.#checkpointing = undefined;
+    if (checkpointing.advance(scale, isBackground)) {
+      this.#checkpointing = undefined;
+      this.#trimIfShort();
+    }
     this.#failed = false;
   }
 
-  #checkpointAll(droppedSides: readonly number[] = []): void {
-    if (this.#checkpointing !== undefined)
-      this.#checkpoint(this.#checkpointing.backlog.without(droppedSides), this.#backlog);
-    this.#checkpoint(this.#backlog.without(droppedSides));
+  /**
+   * Begins to checkpoint the whole log. The result does the rest, within a synced transaction.
+   *
+   * One transaction is fastest, but its WAL may grow as large as the database. So without room for
+   * that, and after any failure, the rows are written in steps. Only a durable log can complete them.
+   */
+  #beginFullCheckpoint(droppedSides: readonly number[] = []): () => void {
+    const [log, tables] = [this.#log, this.#tables];
+    if (log === undefined || this.checkpointed) return () => {};
+    const { freeBytes, dataBytes, owedBytes } = this.measure();
+    const rows = this.#loggedRows(droppedSides);
+    if (!log.hasFailedSync && (this.failed || freeBytes < dataBytes + 2 * owedBytes)) {
+      this.#failed = true;
+      log.syncNow();
+      for (const write of rows) {
+        tables.transaction(write, { synced: false, needsLog: log.end });
+        tables.transactions.checkpointIfFull();
+      }
+    }
+    return () => {
+      for (const write of rows) write();
+      for (const { records } of this.#backlogs) {
+        for (const [group, text] of records) tables.putRecord(group, text);
+      }
+    };
   }
 
-  /** Writes a whole backlog to the tables, except for the rows that `later` also has. */
-  #checkpoint(backlog: CheckpointBacklog, later?: CheckpointBacklog): void {
-    for (const { side, keys } of checkpointSteps(backlog)) {
-      const due = keys.filter((key) => !later?.has(side, key));
-      backlog.write(this.#tables.writer, side, due);
+  /** Yields functions that each write a few rows. Together they write each key once. */
+  *#loggedRows(droppedSides: readonly number[]): Generator<() => void> {
+    for (const backlog of this.#backlogs) {
+      const steps = checkpointSteps(backlog.without(droppedSides), () => this.#stepScale);
+      for (const { side, keys } of steps) {
+        const isLast = backlog === this.#backlog;
+        const due = isLast ? keys : keys.filter((key) => !this.#backlog.has(side, key));
+        if (due.length > 0) yield () => backlog.write(this.#tables.writer, side, due);
+      }
     }
-    for (const [group, text] of backlog.records) this.#tables.putRecord(group, text);
+  }
+
+  /** From the older span to the newer one. */
+  get #backlogs(): CheckpointBacklog[] {
+    return this.#checkpointing ? [this.#checkpointing.backlog, this.#backlog] : [this.#backlog];
   }
 }

@@ -1,15 +1,14 @@
 /** The files `kvnode.snapshot-NAME` in a data directory. */
 import { closeSync, constants, readSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { attempt } from "#base/attempt.ts";
 import { DATABASE_FILE } from "#base/data-names.ts";
 import { own, syncDirectory, syncFile } from "#base/files/drive.ts";
 import { openFile } from "#base/net/open-files.ts";
 import type { Directory, StorageError } from "../contracts/interfaces/storage.ts";
-import { COMMIT_ROOM_BYTES, freeDiskBytes } from "./compaction.ts";
 import { removeQuietly, SNAPSHOT_PREFIX, snapshotsIn } from "./data-directory.ts";
 import { damageError, toStorageError } from "./disk-error.ts";
 import { mismatchUnlessTorn } from "./torn-mark.ts";
+import { ampleBytesIn } from "./volume.ts";
 
 export function snapshotPathOf(directory: string, name: string): string {
   return join(directory, SNAPSHOT_PREFIX + name);
@@ -46,7 +45,7 @@ export function snapshotDirectory(directory: string): Directory {
     damaged,
     list: () => snapshotsIn(directory).map((path) => path.slice(pathOf("").length)),
     remove: (name) => removeQuietly(pathOf(name)),
-    spareBytes: () => attempt(() => freeDiskBytes(databasePath) - COMMIT_ROOM_BYTES) ?? 0,
+    spareBytes: () => ampleBytesIn(directory),
     write(name, { position, parts, synced }) {
       withFile(name, constants.O_RDWR | (position === 0 ? constants.O_CREAT : 0), (handle) => {
         let at = position;

@@ -7,11 +7,11 @@
 import { crc32 } from "node:zlib";
 import { size } from "#base/words.ts";
 import { INJECTED_BUG } from "../contracts/injected-bug.ts";
+import { type DiskSpace, ROW_SPACE } from "../contracts/interfaces/disk-space.ts";
 import {
   type Directory,
   FILES_GROUP,
   type GroupChange,
-  ROW_SPACE,
   type RowStorage,
   type SnapshotFiles,
   type Storage,
@@ -36,6 +36,7 @@ export class StorageWithFiles implements Storage, SnapshotFiles {
   readonly durable = true;
   readonly files: SnapshotFiles = this;
   readonly directory: Directory;
+  readonly space: DiskSpace | undefined;
   adopted: Files = new Map();
   readonly #rows: RowStorage;
   #staged: Files = new Map();
@@ -43,6 +44,7 @@ export class StorageWithFiles implements Storage, SnapshotFiles {
 
   constructor(rows: RowStorage, directory: Directory) {
     this.#rows = rows;
+    this.space = rows.space;
     const owedBytes = () =>
       ROW_SPACE * this.adopted.values().reduce((sum, it) => sum + it.bytes, 0);
     this.directory = { ...directory, spareBytes: () => directory.spareBytes() - owedBytes() };

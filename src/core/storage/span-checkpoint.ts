@@ -61,6 +61,10 @@ export class SpanCheckpoint {
     this.#needs = log.requestSync();
   }
 
+  get spanBytes(): number {
+    return this.#parts.spanBytes;
+  }
+
   /** How far it is ahead of its schedule, as a share of all its work. */
   get lead(): number {
     return (this.weightDone - this.#weightDue) / this.#weight;

@@ -5,7 +5,9 @@
  */
 
 import { dirname } from "node:path";
+import { attempt } from "#base/attempt.ts";
 import { FLUSHES_DRIVE } from "#base/files/drive.ts";
+import type { DiskSpace } from "../contracts/interfaces/disk-space.ts";
 import {
   type Compacting,
   type GroupChange,
@@ -14,18 +16,19 @@ import {
   type StoredGroup,
 } from "../contracts/interfaces/storage.ts";
 import type { Entry } from "../entries/formats/entry.ts";
+import { fitsInLog, lacksRoomToStage, withNeededRoom } from "./commit-room.ts";
 import {
   Compaction,
   type CompactionLimits,
   emptyWalIfShort,
+  isShortOfDisk,
   nearlyFull,
-  spareDiskBytes,
 } from "./compaction.ts";
 import { removeImage, replaceDatabase } from "./data-directory.ts";
 import { type DirectoryOptions, openDatabase } from "./database.ts";
 import type { Deferral, DeferredSyncs } from "./deferral.ts";
 import type { DirectoryLock } from "./directory-lock.ts";
-import { DamagedRow, isDamage, toStorageError } from "./disk-error.ts";
+import { DamagedRow, DiskFull, isDamage, toStorageError } from "./disk-error.ts";
 import { applyToTables, toLogged } from "./group-changes.ts";
 import { LoggedCommits, spanBytesFor } from "./logged-commits.ts";
 import { Reconnecting } from "./reconnecting.ts";
@@ -39,7 +42,8 @@ import type { Transactions } from "./transactions.ts";
 /** A step takes a few tenths of a millisecond. */
 const VERIFIED_BYTES = 16 * 1024;
 
-export interface DiskStorage extends Required<Omit<RowStorage, "files">> {
+export interface DiskStorage extends Required<Omit<RowStorage, "files" | "space">> {
+  readonly space: DiskSpace;
   /** Undefined without a log. */
   readonly deferred: DeferredSyncs | undefined;
   /**
@@ -85,12 +89,18 @@ interface NodeTables {
 export class SqliteStorage implements DiskStorage {
   readonly durable = true;
   readonly deferred: DeferredSyncs | undefined;
+  readonly space: DiskSpace = {
+    measure: () => attempt(() => this.#logged.measure()),
+    settling: () => this.#settling(),
+  };
   readonly #opened: Opened;
   readonly #connection: Reconnecting<NodeTables>;
   readonly #logged: LoggedCommits;
   readonly #compaction: Compaction;
   #closed = false;
   #hasCommitted = false;
+  /** Whether the last commit has found the disk full. */
+  #isFull = false;
   #damage: unknown;
   /** The failure of a background sync, until a commit has thrown it. */
   #unreported: unknown;
@@ -159,14 +169,22 @@ export class SqliteStorage implements DiskStorage {
       }
       const logged = toLogged(changes, sides);
       const isUrgent = changes.some(({ urgent }) => urgent);
+      if (logged === undefined && lacksRoomToStage(changes, this.space)) {
+        throw nearlyFull(this.#opened.path);
+      }
+      // In the tables, a commit may need a page of the WAL for each of its rows.
+      if (logged !== undefined && this.#isFull && fitsInLog(changes, this.space)) this.#recovered();
       if (logged === undefined || !this.#logged.append(logged, isUrgent)) {
         this.#commitToTables(connected, changes);
       }
       if (this.#logged.isCheckpointDue) this.#wake();
       if (!this.#hasCommitted) removeTornMark(dirname(this.#opened.path));
       this.#hasCommitted = true;
-    } catch (error) {
-      throw toStorageError(error, this.#opened.path);
+      this.#isFull = false;
+    } catch (thrown) {
+      const error = toStorageError(thrown, this.#opened.path);
+      this.#isFull = error instanceof DiskFull;
+      throw error instanceof DiskFull ? withNeededRoom(error, changes, this.space) : error;
     }
   }
 
@@ -214,7 +232,8 @@ export class SqliteStorage implements DiskStorage {
     const { path } = this.#opened;
     try {
       const connected = this.#recovered();
-      if (spareDiskBytes(path) < 0 && connected.tables.freeBytes === 0) throw nearlyFull(path);
+      const { bytes, freeBytes } = connected.tables;
+      if (freeBytes === 0 && isShortOfDisk(path, bytes)) throw nearlyFull(path);
       const side = connected.sides.knownCurrent(group);
       if (this.deferred?.isOn && side !== undefined) this.#writeUnsynced(connected, side, entries);
       else
@@ -291,6 +310,16 @@ export class SqliteStorage implements DiskStorage {
       // On an idle node, no commit would make up for an earlier failure.
       this.#recovered();
       return yield* this.#compaction.pass(liveBytes);
+    } catch (error) {
+      throw toStorageError(error, this.#opened.path);
+    }
+  }
+
+  *#settling(): Generator<undefined> {
+    if (this.#damage) return;
+    try {
+      this.#recovered();
+      yield* this.#compaction.settling();
     } catch (error) {
       throw toStorageError(error, this.#opened.path);
     }

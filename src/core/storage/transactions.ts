@@ -48,6 +48,8 @@ interface PausedCheckpoint {
 export class Transactions {
   /** The run in the stamps of this connection. */
   readonly runId = newRun();
+  /** On a small or nearly full disk, the WAL is checkpointed at this size. */
+  walBytesMax = Number.POSITIVE_INFINITY;
   readonly #database: Database;
   readonly #begin: Statement<void, []>;
   readonly #commit: Statement<void, []>;
@@ -184,7 +186,7 @@ export class Transactions {
   }
 
   get #isWalFull(): boolean {
-    return this.#frames >= this.#checkpointPages;
+    return this.#frames >= Math.min(this.#checkpointPages, this.walBytesMax / this.#pageBytes);
   }
 
   #guarded(work: () => void): void {

@@ -5,6 +5,9 @@ import { attempt } from "#base/attempt.ts";
 import { DATABASE_FILE } from "#base/data-names.ts";
 import { reserveFor } from "../contracts/interfaces/disk-space.ts";
 
+/** The log and the WAL of a busy node, on a disk that is not short. */
+const COMMIT_ROOM_BYTES = 32 * 1024 * 1024;
+
 /** It is infinite if the volume does not report its size, so that only a failed write counts. */
 export function freeBytesIn(directory: string): number {
   const volume = attempt(() => statfsSync(directory));
@@ -21,4 +24,9 @@ export function lacksInodes(directory: string): boolean {
 export function spareBytesIn(directory: string): number {
   const databaseBytes = attempt(() => statSync(join(directory, DATABASE_FILE)).size) ?? 0;
   return freeBytesIn(directory) - reserveFor(databaseBytes);
+}
+
+/** The same for files that only save time, and so must never slow or refuse a write. */
+export function ampleBytesIn(directory: string): number {
+  return spareBytesIn(directory) - COMMIT_ROOM_BYTES;
 }

@@ -11,6 +11,7 @@
 import { named, wayBack } from "#base/terms.ts";
 import type { Entry } from "../../entries/formats/entry.ts";
 import { emptyRecord, type GroupRecord, type SnapshotFile } from "../protocol/group-record.ts";
+import type { DiskSpace } from "./disk-space.ts";
 
 /** One group's changes in one event loop turn. The fields are applied in the order listed. */
 export interface GroupChange {
@@ -69,6 +70,8 @@ export interface Storage {
   readonly durable: boolean;
   /** Without it, no change may have `blocks`. */
   readonly files?: SnapshotFiles | undefined;
+  /** Without it, no write is refused for lack of disk space. */
+  readonly space?: DiskSpace | undefined;
   /** Returns every stored group. Call it once, before the first commit. */
   load(): Iterable<StoredGroup>;
   /**
@@ -101,12 +104,6 @@ export interface RowStorage extends Storage {
   /** Makes all commits and rows durable, if their syncs were deferred. Throws like `writeRows`. */
   sync?(): void;
 }
-
-/**
- * The disk space to allow for rows, per byte of their entries in memory or in a snapshot file. A
- * row may leave half of its page empty, and the index repeats its key.
- */
-export const ROW_SPACE = 3;
 
 /** See src/core/replication/follower/BULK.md. */
 export interface SnapshotFiles extends Pick<RowStorage, "writeRows" | "awaitsSync"> {

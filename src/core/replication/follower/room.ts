@@ -1,6 +1,7 @@
 /** How much a follower may keep next to its replica while it catches up, in memory and on disk. */
 
-import { ROW_SPACE, type Storage } from "../../contracts/interfaces/storage.ts";
+import { ROW_SPACE } from "../../contracts/interfaces/disk-space.ts";
+import type { Storage } from "../../contracts/interfaces/storage.ts";
 import type { Build } from "../../contracts/protocol/replica-state.ts";
 import type { Medium } from "./changes.ts";
 

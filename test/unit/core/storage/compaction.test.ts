@@ -8,6 +8,7 @@ import type { Entry } from "#core/entries/formats/entry.ts";
 import { storedBytes } from "#core/storage/data-directory.ts";
 import { openSqliteStorage } from "#core/storage/sqlite.ts";
 import type { DiskStorage } from "#core/storage/sqlite-storage.ts";
+import { freeBytesIn } from "#core/storage/volume.ts";
 import { canMount, mountSmallDisk } from "../../../support/faults/small-disk.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../../support/runner/temporary-directory.ts";
 import { cases } from "../../../support/runner/tier.ts";
@@ -176,7 +177,8 @@ test.if(canMount())("a rewrite never takes the space that commits need", () => {
   mkdirSync(directory);
   const storage = open(directory);
   fillAndDelete(storage);
-  const fill = () => writeFileSync(ballast, Buffer.alloc(45 * MIB));
+  runAtOnce(storage.space.settling());
+  const fill = () => writeFileSync(ballast, Buffer.alloc(freeBytesIn(path) - MIB));
   fill();
   expect(compact(storage, bytesOf(SURVIVORS))?.type).toBe("no-room");
   rmSync(ballast);
@@ -184,7 +186,7 @@ test.if(canMount())("a rewrite never takes the space that commits need", () => {
   fill();
   expect(() => runAtOnce(pass)).toThrow(StorageError);
   expect(existsSync(unfinishedIn(directory))).toBe(false);
-  storage.commit([changeOf(ENTRIES)]);
+  storage.commit([changeOf(SURVIVORS)]);
   storage.close();
-  expect(keptIn(directory)[0]?.entries).toEqual(sorted(ENTRIES));
+  expect(keptIn(directory)[0]?.entries).toEqual(sorted(SURVIVORS));
 });

@@ -43,7 +43,7 @@ describe.if(has("root", disk !== undefined))("on a real disk that is full", () =
     for (let attempt = 0; attempt < 3; attempt++) {
       const refusal = refusalOf(() => commit(...second));
       expect(refusal).toMatch(
-        /^The disk that holds .*kvnode\.db is full \(SQLITE_FULL.*free some space\.$/,
+        /^The disk that holds .*kvnode\.db is full \(SQLITE_FULL.*free some space\. The node needs up to /,
       );
       expect(keptBy(storage.load())).toEqual(model.kept());
     }
@@ -181,7 +181,7 @@ describe.if(has("root", disk !== undefined))("on a real disk that is full", () =
     const large = [changeOf(entriesOf("c", 2_000), 2_018)];
     for (let attempt = 0; attempt < 3; attempt++) {
       expect(refusalOf(() => commit(...large))).toMatch(
-        /^The disk that holds .*kvnode\.db is full \(ENOSPC\); free/,
+        /^The disk that holds .*kvnode\.db is full \((ENOSPC|SQLITE_FULL).*\); free/,
       );
     }
     makeRoom();
