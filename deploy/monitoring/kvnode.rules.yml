@@ -84,7 +84,20 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} is refusing writes because a node has reached MAX_MEMORY."
           action: "Delete keys, or raise MAX_MEMORY and restart one node at a time. `kvnode status --node {{ $labels.instance }}` shows which nodes are full."
+      - alert: KvnodeOutOfDisk
+        expr: increase(kvnode_storage_refused_total[5m]) > 0
+        labels: { severity: page }
+        annotations:
+          summary: "{{ $labels.instance }} is refusing writes that add data because its disk is nearly full."
+          action: Delete keys, or give the disk more space. Writes resume without a restart.
 
+      - alert: KvnodeDiskHigh
+        expr: kvnode_storage_used_bytes / (kvnode_storage_used_bytes + kvnode_storage_room_bytes) > 0.8
+        for: 5m
+        labels: { severity: ticket }
+        annotations:
+          summary: "The data of {{ $labels.instance }} takes {{ $value | humanizePercentage }} of the disk space that it can use."
+          action: Delete keys or other files, or give the disk more space. At 100%, writes that add data are refused.
       - alert: KvnodeMemoryHigh
         expr: kvnode_memory_used_bytes / kvnode_memory_limit_bytes > 0.8
         for: 5m

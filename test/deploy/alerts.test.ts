@@ -340,7 +340,7 @@ describe("alerts of a single node", () => {
 
   const resources = [
     ...["MemoryFilling", "MemoryHigh", "MemoryAboveLimit", "OutOfMemory", "Evicting"],
-    ...["TombstonesHigh", "DiskSlow", "Stalling", "RolledBack"],
+    ...["TombstonesHigh", "DiskSlow", "Stalling", "RolledBack", "DiskHigh", "OutOfDisk"],
   ];
   scenario(
     "that is short of memory, slow or rolled back",
@@ -375,6 +375,8 @@ describe("alerts of a single node", () => {
         [["MemoryHigh"], at({ kvnode_memory_used_bytes: 810 })],
         [["MemoryAboveLimit"], at({ process_resident_memory_bytes: 1_300 })],
         [["OutOfMemory"], at({ kvnode_out_of_memory_total: 1 }, 1)],
+        [["OutOfDisk"], at({ kvnode_storage_refused_total: 1 }, 1)],
+        [["DiskHigh"], at({ kvnode_storage_used_bytes: 810, kvnode_storage_room_bytes: 190 })],
         [["Evicting"], at({ kvnode_evicted_keys_total: 1 }, 1)],
         [["TombstonesHigh"], at({ kvnode_tombstone_bytes: 110 })],
         [["RolledBack"], at({ "replica.rolled_back": 1 }, 1)],

@@ -21,6 +21,7 @@ import { proposeBeforeRecord, proposeFirstChunk } from "./bug-effects.ts";
 import type { ByKey } from "./by-key.ts";
 import type { Cleanup } from "./collections/cleanup.ts";
 import { PendingMembers } from "./collections/pending-members.ts";
+import { admitToDisk } from "./disk-guard.ts";
 import type { FlushSweep } from "./flush/sweep.ts";
 import type { KeyEvents, RequestEvents } from "./key-events.ts";
 import type { KeyQueues } from "./key-queues.ts";
@@ -170,7 +171,7 @@ export class Batch implements Waiter, KeyFilter, OpenBatch {
   /**
    * Evaluates a request whose reads all pass. Throws if writes are being refused. Returns false if
    * it turned out to need other keys, for which it must wait. That evaluation has no effect, and
-   * neither has one after which the request waits for memory.
+   * neither has one after which the request waits for room.
    */
   add(request: Request): boolean {
     const view = this.#newView(request.isSilent ? undefined : this.#parts.events.begin());
@@ -334,6 +335,7 @@ export class Batch implements Waiter, KeyFilter, OpenBatch {
     const evictBytes = mayFill ? this.#parts.guard.admit(request, view, this.#writes) : 0;
     const refused = leader.refusal;
     if (refused !== undefined) throw refused;
+    admitToDisk(request, { leader, view, earlier: this.#writes });
     // Finding out whether a large value is plain would read all of it.
     if (view.work.writtenBytes > CHUNKED_ABOVE || !request.isPlain()) {
       this.#isPlain = false;

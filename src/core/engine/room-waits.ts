@@ -1,6 +1,6 @@
 /**
- * The writes that wait for memory which is being reclaimed, in order of arrival. They are in no
- * key's queue, so that reads and deletes of their keys pass them.
+ * The writes that wait for memory or disk space which is being reclaimed, in order of arrival. They
+ * are in no key's queue, so that reads and deletes of their keys pass them.
  */
 import { type KvError, refusal } from "#base/errors.ts";
 import type { Proposer } from "../contracts/interfaces/proposer.ts";
@@ -11,7 +11,7 @@ export class AwaitsRoom extends Error {
   readonly isOver: () => boolean;
 
   constructor(isOver: () => boolean) {
-    super("The request waits for memory.");
+    super("The request waits for room.");
     this.isOver = isOver;
   }
 }
@@ -85,6 +85,6 @@ export class RoomWaits {
 function stillFreeing(): KvError {
   return refusal(
     "overloaded",
-    "The leader is still freeing the memory of deleted data, so this write did not run; try again.",
+    "The leader is still freeing memory or disk space, so this write did not run; try again.",
   );
 }

@@ -187,6 +187,10 @@ export class View {
     return this.#source.replica.reclaimBytesMax;
   }
 
+  get diskRoom(): ReadSource["diskRoom"] {
+    return this.#source.diskRoom;
+  }
+
   /** Undefined in a group. */
   get partition(): number | undefined {
     return this.#source.partition;

@@ -42,6 +42,7 @@ export function workerStatusOf({ node, map, controller, contact }: ReadinessOpti
     maxDelayMs: lab.maxDelayMs,
     durable,
     disk: node.disk.status,
+    ...node.disk.roomStatus,
     keys: partitions.reduce((sum, { keys }) => sum + keys, 0),
     primaries: partitions.filter(({ role }) => role === "primary").length,
     partitions,

@@ -12,6 +12,7 @@ import { note, reportsOf } from "./note.ts";
 export const RESOURCE_FIELDS = [
   "memory",
   "disk",
+  "diskRoom",
   "stalls",
   "tombstones",
   "tombstoneBytes",
@@ -27,6 +28,7 @@ export type NodeResources = Pick<
 
 // The alert rules in deploy/monitoring use the same thresholds.
 const MEMORY_HIGH = 0.8;
+const DISK_HIGH = 0.8;
 const TOMBSTONES_HIGH = 0.1;
 export const STALL_LONG_MS = 1_000;
 
@@ -79,6 +81,9 @@ function warningsOf(resources: NodeResources): string[] {
   const { memory } = resources;
   return [
     memory !== undefined && isHigh(memory) && memoryWarning(memory),
+    isDiskHigh(resources) &&
+      `The data takes over ${100 * DISK_HIGH}% of the disk space that it can use; at 100%, writes ` +
+        "that add data are refused. Delete keys, or give the disk more space.",
     hasManyTombstones(resources) &&
       `Tombstones take over a tenth of ${named("MAX_MEMORY")}. Start the nodes that are down, or ` +
         `lower ${named("TOMBSTONE_MAX_BYTES")}.`,
@@ -121,6 +126,11 @@ export function percentOf({ usedBytes, limitBytes }: MemoryStatus): number {
 /** A cache is meant to fill the memory, so it does not count. */
 export function isHigh({ usedBytes, cacheBytes = 0, limitBytes }: MemoryStatus): boolean {
   return usedBytes - cacheBytes > MEMORY_HIGH * limitBytes;
+}
+
+export function isDiskHigh({ diskRoom }: NodeResources): boolean {
+  if (diskRoom === undefined) return false;
+  return diskRoom.usedBytes > DISK_HIGH * (diskRoom.usedBytes + diskRoom.roomBytes);
 }
 
 export function hasManyTombstones({ memory, tombstoneBytes = 0 }: NodeResources): boolean {

@@ -66,6 +66,7 @@ export async function loadStorage(options: LoadOptions): Promise<NodeStorage> {
   const serving = (storage: DiskStorage, files = withFiles(storage)): NodeStorage => ({
     durable: true,
     files,
+    space: storage.space,
     load: () => files.load(),
     commit: (changes) => files.commit(changes),
     staged: (group) => files.staged(group),

@@ -23,6 +23,7 @@ import {
   time,
   whole,
 } from "../schema.ts";
+import { DISK_ROOM } from "./disk-room.ts";
 import { MEMORY } from "./memory.ts";
 import { CATCH_UP, TRAFFIC } from "./overview.ts";
 
@@ -83,6 +84,7 @@ export type LevelStatus = Fields<typeof LEVEL>;
 const PROCESS = {
   durable: flag(true, "Whether the node's data survives a restart."),
   disk: optional(DISK),
+  diskRoom: rare(DISK_ROOM),
   memory: optional(MEMORY),
   possibleLoss: texts([], "Describes any writes that may have been lost. Normally empty."),
   unreachable: optional(textsByName({}, "By address, why this node can't connect to another.")),

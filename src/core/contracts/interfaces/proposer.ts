@@ -10,6 +10,7 @@ import type { GroupMetadata } from "../../entries/group/group-metadata.ts";
 import type { Replica } from "../../entries/replica.ts";
 import type { MemoryPressure } from "../api/memory.ts";
 import type { CommitTimes } from "../protocol/disk.ts";
+import type { DiskPressure } from "./disk-space.ts";
 
 /** Receives the outcome of a proposed batch, exactly once and never from within `propose`. */
 export interface Waiter {
@@ -67,6 +68,8 @@ export interface Proposer {
   readonly isBacklogged: boolean;
   /** Not part of `refusal`, because a full group still accepts deletes. */
   readonly memory: MemoryPressure;
+  /** The same for the leader's own disk, if it has one. */
+  readonly diskRoom?: DiskPressure | undefined;
   /** Set while any node has tracking clients. It is told about every proposal. */
   observer?: ChangeObserver | undefined;
   /**
@@ -117,6 +120,7 @@ export type ReadSource = Pick<Proposer, "replica" | "partition" | "clockMs" | "i
   readonly commitWatermark?: number;
   readonly showsUnstored?: boolean;
   readonly holdersOf?: Proposer["holdersOf"];
+  readonly diskRoom?: Proposer["diskRoom"];
   /** Limits the memory of a request. By default, only the fixed limits apply. */
   readonly workBytesMax?: number;
   readonly observer?: ChangeObserver | undefined;

@@ -1,4 +1,5 @@
 /** Writes a flush as tombstones or as a mark; see DESIGN.md. */
+import { hasRoomForTombstones } from "../disk-guard.ts";
 import type { View } from "../view.ts";
 
 /** Beside a watch, a backup or a save, the node also copies the values that it deletes. */
@@ -29,5 +30,6 @@ function fitsRequest(view: View, prefixes: readonly string[], keysMax: number) {
   }
   // Unlike one batch, a sweep can wait for a save that would have to keep the values.
   const bytesMax = Math.min(FLUSHED_BYTES_MAX, Math.max(0, view.reclaimBytesMax));
-  return valueBytes <= bytesMax && work.canDelete(count, keyBytes);
+  if (valueBytes > bytesMax || !work.canDelete(count, keyBytes)) return false;
+  return hasRoomForTombstones(view, count, keyBytes);
 }

@@ -149,6 +149,10 @@ export class LeaderProposer implements Proposer {
     return this.#parts.memory.workBytesMax;
   }
 
+  get diskRoom(): Proposer["diskRoom"] {
+    return this.#parts.disk.room;
+  }
+
   get nextCommit(): CommitTimes {
     return this.#parts.disk.nextCommit;
   }

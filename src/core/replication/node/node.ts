@@ -41,6 +41,7 @@ import { type Probed, probe } from "../membership/probe.ts";
 import { removalNotice } from "../membership/roster.ts";
 import type { Environment, GroupOptions, LabSettings, NodeSettings } from "../options.ts";
 import { DISK_WINDOW_MS, DiskMonitor, slowDiskAdvice } from "../resources/disk-monitor.ts";
+import { DiskRoom } from "../resources/disk-room.ts";
 import { Images } from "../resources/images.ts";
 import { Journal, type Participant } from "../resources/journal.ts";
 import { Memory } from "../resources/memory.ts";
@@ -165,6 +166,7 @@ export class Node {
     this.#pool = new LinkPool(linkParts);
     const first = isOldLevel(builds.storedLevel) ? [levelChange(builds.featureLevel)] : [];
     this.journal = new Journal({ ...parts, disk, first });
+    disk.room = storage.space && new DiskRoom(storage.space, this, parts.logger);
     this.#inbound = new InboundLinks({
       ...linkParts,
       groups: this.#groups,
@@ -491,6 +493,7 @@ export class Node {
     }
     this.configRevert.tick();
     this.memory.tick();
+    this.disk.room?.tick();
     this.#images.freeDiskIfShort();
     this.#rowWriter?.startNext();
     this.#urgency.check();

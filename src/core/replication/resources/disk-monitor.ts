@@ -8,12 +8,14 @@
 
 import type { Logger } from "#base/logging/log.ts";
 import { memoryShortage, named } from "#base/terms.ts";
+import type { DiskRoomStatus } from "../../contracts/api/disk-room.ts";
 import type { GroupChange } from "../../contracts/interfaces/storage.ts";
 import {
   type CommitTimes,
   type DiskStatus,
   SLOW_COMMIT_MS,
 } from "../../contracts/protocol/disk.ts";
+import type { DiskRoom } from "./disk-room.ts";
 
 /** The length of a window without FAILOVER_TIMEOUT, as on a worker. */
 export const DISK_WINDOW_MS = 2_000;
@@ -36,6 +38,8 @@ export interface DiskMonitorOptions {
 }
 
 export class DiskMonitor {
+  /** Set by the node once it has a journal, unless its storage has no volume. */
+  room: DiskRoom | undefined;
   readonly #options: DiskMonitorOptions;
   #status: DiskStatus = { commitMs: 0, slow: false };
   /** The start of the current window's first commit. */
@@ -53,6 +57,12 @@ export class DiskMonitor {
   /** The result of the last complete window. */
   get status(): DiskStatus {
     return this.#status;
+  }
+
+  /** The field of the node's status, if there is one. */
+  get roomStatus(): { diskRoom?: DiskRoomStatus } {
+    const diskRoom = this.room?.status;
+    return diskRoom ? { diskRoom } : {};
   }
 
   /** The commit of the current turn. Its times are filled in when the turn ends. */

@@ -57,6 +57,7 @@ export function statusOf(node: Node): NodeStatus {
     automaticFailover: settings.failoverMs !== undefined,
     storageFailed: journal.failure !== undefined,
     disk: node.disk.status,
+    ...node.disk.roomStatus,
     ...node.builds.status,
     memory: node.memory.status,
   };

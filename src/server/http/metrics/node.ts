@@ -110,6 +110,15 @@ function resourceMetrics(status: NodeStatus): MetricTable {
       "1 while a replica on this node is known to be restored from an old copy, else 0.",
       rolledBack,
     ],
+    kvnode_storage_room_bytes: [
+      "By how much the data on disk can grow until writes that add data are refused.",
+      status.diskRoom?.roomBytes,
+    ],
+    kvnode_storage_used_bytes: ["The size of the data on disk.", status.diskRoom?.usedBytes],
+    kvnode_storage_refused_total: [
+      "Requests that this node refused as a leader, because its disk was nearly full.",
+      status.diskRoom?.refusedWrites,
+    ],
     kvnode_storage_slow: [
       "1 while commits keep taking 100 ms or longer, else 0.",
       status.durable ? status.disk?.slow : undefined,

@@ -27,6 +27,7 @@ export class StorageMeter {
     return {
       durable: true,
       files: storage.files,
+      space: storage.space,
       load: () => storage.load(),
       staged: (group) => storage.staged(group),
       close: () => storage.close(),

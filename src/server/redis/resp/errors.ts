@@ -76,7 +76,8 @@ export function errorReply(error: unknown): Reply {
 }
 
 function textOf({ code, message, details }: KvError): string {
-  if (details.hasSentence) return message;
+  // Redis's sentence for OOM blames the memory.
+  if (details.hasSentence || "neededDiskBytes" in details) return message;
   const sentence = "maxValueBytes" in details ? TOO_LONG : SENTENCES[code];
   return sentence === undefined ? message : `${sentence}. ${message}`;
 }

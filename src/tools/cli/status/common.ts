@@ -6,6 +6,7 @@ import type { Note } from "#core/contracts/api/overview.ts";
 import type { StatusAnswer } from "#core/contracts/api/status.ts";
 import {
   hasManyTombstones,
+  isDiskHigh,
   isHigh,
   type NodeResources,
   percentOf,
@@ -21,6 +22,7 @@ const HEADINGS = [
   "TOMBSTONES",
   "EVICTED",
   "REFUSED",
+  "DISK ROOM",
   "COMMIT",
   "STALL",
   "RELEASE",
@@ -44,7 +46,7 @@ export function printResources(nodes: readonly (NodeResources & Versioned)[]): v
 }
 
 function rowOf(resources: NodeResources & Versioned, memory: MemoryStatus): string[] {
-  const { node, durable, tombstones = 0, tombstoneBytes = 0, disk, stalls } = resources;
+  const { node, durable, tombstones = 0, tombstoneBytes = 0, disk, diskRoom, stalls } = resources;
   const { limitBytes, evictedKeys, refusedWrites } = memory;
   const share = `${percentOf(memory)}% of ${size(limitBytes)}`;
   const longestMs = stalls?.longestMs ?? 0;
@@ -56,7 +58,8 @@ function rowOf(resources: NodeResources & Versioned, memory: MemoryStatus): stri
       tombstones === 0 ? "0" : `${tombstones} (${size(tombstoneBytes)})`,
     ),
     String(evictedKeys),
-    String(refusedWrites),
+    String(refusedWrites + (diskRoom?.refusedWrites ?? 0)),
+    diskRoom ? mark(isDiskHigh(resources), size(diskRoom.roomBytes)) : "-",
     durable && disk ? mark(disk.slow, duration(disk.commitMs)) : "no disk",
     longestMs === 0 ? "none" : mark(longestMs >= STALL_LONG_MS, duration(longestMs)),
     releaseOf(resources),

@@ -1,0 +1,75 @@
+/**
+ * Decides which requests a leader accepts when its disk is nearly full. The less a request adds,
+ * the more of the reserve it may use; see src/core/storage/SPACE.md.
+ */
+import { costOf, type DiskCost } from "../contracts/interfaces/disk-space.ts";
+import type { Proposer } from "../contracts/interfaces/proposer.ts";
+import type { Write } from "../entries/formats/entry.ts";
+import type { ByKey } from "./by-key.ts";
+import { growthOf, hasRemoved } from "./growth.ts";
+import type { Request } from "./request.ts";
+import { AwaitsRoom } from "./room-waits.ts";
+import type { View } from "./view.ts";
+
+/** The share of the reserve that each kind of request must leave. */
+const SHARES = {
+  adding: 1,
+  /** A script that has started with a removal, but found nothing. */
+  idleWorker: 7 / 8,
+  /** One that has removed something, or a request that only replaces values or changes TTLs. */
+  changing: 3 / 4,
+  removing: 0,
+};
+/** A step of a checkpoint holds this much anyway. The WAL must also hold a larger row whole. */
+const STEP_BYTES = 128 * 1024;
+
+interface Admission {
+  readonly leader: Proposer;
+  readonly view: View;
+  /** The other writes of the request's batch. */
+  readonly earlier: ByKey<Write> | undefined;
+}
+
+/** Counts the request's writes, or throws `out_of_memory` or AwaitsRoom. */
+export function admitToDisk(request: Request, admission: Admission): void {
+  const { diskRoom } = admission.leader;
+  if (diskRoom === undefined || request.isUpkeep) return;
+  const fullCost = costOfWrites(admission.view);
+  if (diskRoom.fits(fullCost, SHARES.adding)) {
+    diskRoom.take(fullCost);
+    return;
+  }
+  const share = shareOf(admission);
+  // The rows of a removal replace larger ones. Its record leaves as much room for its checkpoint.
+  const cost = share > 0 ? fullCost : { logBytes: 2 * fullCost.logBytes, rowBytes: 0 };
+  if (!diskRoom.fits(cost, share)) {
+    if (!diskRoom.mayFitLater(cost, share)) throw diskRoom.refuse(cost, share);
+    const isOver = diskRoom.settle();
+    // A blocked command can't wait, and only moves what another one has just stored.
+    if (request.mayAwaitRoom) throw new AwaitsRoom(isOver);
+  }
+  diskRoom.take(cost);
+}
+
+/** Whether a flush may write this many tombstones in one batch. A sweep needs less room. */
+export function hasRoomForTombstones({ diskRoom }: View, count: number, keyBytes: number): boolean {
+  const { logBytes } = costOf(count, keyBytes);
+  return diskRoom?.fits({ logBytes, rowBytes: 0 }, 1 / 2) ?? true;
+}
+
+function costOfWrites({ writes, work }: View): DiskCost {
+  const cost = costOf(writes.items.length, work.writtenBytes);
+  if (work.writtenBytes <= STEP_BYTES) return cost;
+  const largest = writes.items.reduce((max, { value = "" }) => Math.max(max, value.length), 0);
+  return { ...cost, logBytes: cost.logBytes + largest };
+}
+
+function shareOf({ leader, view, earlier }: Admission): number {
+  if (view.markedPrefixes !== undefined) return SHARES.removing;
+  const { dataBytes } = growthOf(view.writes.items, leader, earlier);
+  const removes = hasRemoved(view);
+  const { addsFirst } = view.work.removals;
+  if (dataBytes <= 0) return removes && !addsFirst ? SHARES.removing : SHARES.changing;
+  if (addsFirst) return SHARES.adding;
+  return removes ? SHARES.changing : SHARES.idleWorker;
+}

@@ -1,0 +1,68 @@
+/** What the writes of a request add to a group's data. */
+import type { Proposer } from "../contracts/interfaces/proposer.ts";
+import { isMemberKey } from "../entries/collections/member-entry.ts";
+import { countedBytes } from "../entries/counted-bytes.ts";
+import type { Write } from "../entries/formats/entry.ts";
+import { isCollection } from "../entries/formats/value.ts";
+import { databaseOf } from "../entries/keys/databases.ts";
+import { FUNCTIONS_PREFIX, isInternal } from "../entries/keys/internal-keys.ts";
+import type { ByKey } from "./by-key.ts";
+import { isSlotKey } from "./once/slot-record.ts";
+import type { View } from "./view.ts";
+
+export interface Growth {
+  /** The change in the clients' keys and values. It is negative if they shrink. */
+  readonly dataBytes: number;
+  /** The size of the request's idempotency record, if it has one. */
+  readonly recordBytes: number;
+  /** Whether it writes a value, as opposed to only deleting keys and changing TTLs. */
+  readonly stores: boolean;
+  /** Whether a value that it writes is evictable. */
+  readonly isEvictable: boolean;
+  /** The evictable strings that it replaces or deletes, which can't make further room for it. */
+  readonly replacedBytes: number;
+}
+
+/**
+ * How much memory the writes would add. A full store must remain operable, so what is bounded per
+ * key does not count: a TTL, a renewal, and more digits in a counter. A tombstone does not count
+ * either, because it is soon dropped.
+ */
+export function growthOf(
+  writes: readonly Write[],
+  { replica, memory: { scope } }: Proposer,
+  earlier: ByKey<Write> | undefined,
+): Growth {
+  let dataBytes = 0;
+  let recordBytes = 0;
+  let replacedBytes = 0;
+  let stores = false;
+  let isEvictable = false;
+  const inScope = ({ key, value, expiresAtMs }: Write) =>
+    value !== undefined &&
+    !isInternal(key) &&
+    (expiresAtMs !== undefined || !scope.needsTtl) &&
+    scope.databases.includes(databaseOf(key));
+  for (const write of writes) {
+    // Members are counted through their collection's metadata.
+    if (isMemberKey(write.key)) continue;
+    // A slot's record replaces the previous one, and a large reply in it is soon released.
+    if (isSlotKey(write.key)) continue;
+    if (isInternal(write.key) && !write.key.startsWith(FUNCTIONS_PREFIX)) {
+      recordBytes += countedBytes(write);
+    } else if (write.clientVersion === undefined) {
+      // Only a change of the TTL keeps the version.
+      stores ||= write.value !== undefined;
+      isEvictable ||= inScope(write);
+      const old = earlier?.get(write.key) ?? replica.outlineStored(write.key);
+      dataBytes += countedBytes(write) - countedBytes(old);
+      if (old && inScope(old) && !isCollection(old.type)) replacedBytes += countedBytes(old);
+    }
+  }
+  return { dataBytes, recordBytes, stores, isEvictable, replacedBytes };
+}
+
+/** Whether the request has removed a key or a member. */
+export function hasRemoved({ work, writes }: View): boolean {
+  return work.removals.hasRemovedPacked || writes.items.some(({ value }) => value === undefined);
+}

@@ -1,0 +1,176 @@
+/**
+ * The room for writes on a node's disk, across all its groups; see src/core/storage/SPACE.md.
+ *
+ * It adds up the cost of the writes since the last reading. The system is asked once per tick, and
+ * when that sum no longer fits.
+ */
+import type { Chore, Step } from "#base/chores.ts";
+import { type KvError, refusal } from "#base/errors.ts";
+import type { Logger } from "#base/logging/log.ts";
+import type { Owner } from "#base/scheduling/owner.ts";
+import { size } from "#base/words.ts";
+import type { DiskRoomStatus } from "../../contracts/api/disk-room.ts";
+import {
+  type DiskCost,
+  type DiskPressure,
+  type DiskSpace,
+  type DiskUse,
+  growthLeft,
+  NO_COST,
+  ROW_SPACE,
+  reserveFor,
+  roomAfter,
+} from "../../contracts/interfaces/disk-space.ts";
+import { StorageError } from "../../contracts/interfaces/storage.ts";
+import type { Journal, Participant } from "./journal.ts";
+import type { Memory } from "./memory.ts";
+
+/** For this long, a settled reading decides which writes are refused without a wait. */
+const SETTLED_FOR_MS = 1_000;
+/** Less deleted data than this share of the reserve is not worth a wait. */
+const AWAITED_SHARE = 1 / 16;
+
+/** What it uses of its node. */
+interface Host {
+  readonly settings: { readonly nodeId: string };
+  readonly journal: Pick<Journal, "schedule">;
+  readonly memory: Pick<Memory, "dataBytes" | "reclaimableBytes">;
+  readonly clock: Owner;
+}
+
+export class DiskRoom implements DiskPressure, Participant {
+  readonly #space: DiskSpace;
+  readonly #host: Host;
+  readonly #logger: Logger;
+  readonly #chore: Chore;
+  #use: DiskUse | undefined;
+  /** The writes that `#use` lacks: those of this turn, of the running commit, and stored ones. */
+  #accepted = NO_COST;
+  #committing = NO_COST;
+  #committed = NO_COST;
+  /** The pass of `settle` that is running, and the size of the data in memory at its start. */
+  #pass: { readonly steps: Iterator<undefined>; readonly memoryBytes: number } | undefined;
+  #endedPasses = 0;
+  #isPassWanted = false;
+  #settled: { use: DiskUse; memoryBytes: number; atMs: number } | undefined;
+  #refusedWrites = 0;
+
+  constructor(space: DiskSpace, host: Host, logger: Logger) {
+    const { clock } = host;
+    this.#space = space;
+    this.#host = host;
+    this.#logger = logger;
+    this.#chore = clock.scheduler.pacer.chore(clock, "gaining", (step) => this.#step(step));
+    this.#measure();
+  }
+
+  /** Undefined if the volume does not report its free space. */
+  get status(): DiskRoomStatus | undefined {
+    const use = this.#use;
+    if (use === undefined || !Number.isFinite(use.freeBytes)) return undefined;
+    // The log's files stand in for their rows, whose estimate is far too high for hot keys.
+    return {
+      roomBytes: growthLeft({ ...use, owedBytes: 0 }),
+      usedBytes: use.dataBytes,
+      reserveBytes: reserveFor(use.dataBytes),
+      refusedWrites: this.#refusedWrites,
+    };
+  }
+
+  fits(cost: DiskCost, share: number): boolean {
+    if (this.#roomAfter(cost, share) >= 0) return true;
+    if (this.#committed === NO_COST) return false;
+    this.#measure();
+    return this.#roomAfter(cost, share) >= 0;
+  }
+
+  mayFitLater(cost: DiskCost, share: number): boolean {
+    const { clock, memory } = this.#host;
+    if (this.#settled === undefined) return true;
+    const { use, memoryBytes, atMs } = this.#settled;
+    if (clock.nowMs() - atMs > SETTLED_FOR_MS) return true;
+    const { reclaimableBytes } = memory;
+    if (reclaimableBytes > AWAITED_SHARE * reserveFor(use.dataBytes)) return true;
+    const freedBytes = ROW_SPACE * Math.max(0, memoryBytes - memory.dataBytes);
+    return roomAfter(use, cost, share) + freedBytes >= 0;
+  }
+
+  take(cost: DiskCost): void {
+    if (this.#accepted === NO_COST) this.#host.journal.schedule(this);
+    this.#accepted = sum(this.#accepted, cost);
+  }
+
+  settle(): () => boolean {
+    const awaited = this.#endedPasses + (this.#pass === undefined ? 1 : 2);
+    this.#isPassWanted = true;
+    this.#host.journal.schedule(this);
+    return () => this.#endedPasses >= awaited;
+  }
+
+  refuse(cost: DiskCost, share: number): KvError {
+    const { nodeId } = this.#host.settings;
+    const neededDiskBytes = Math.ceil(-this.#roomAfter(cost, share));
+    this.#refusedWrites += 1;
+    return refusal(
+      "out_of_memory",
+      `The disk of the node ${nodeId} is nearly full, and lacks ${size(neededDiskBytes)} for this ` +
+        `write; delete keys, or give the disk more space.`,
+      { node: nodeId, neededDiskBytes },
+    );
+  }
+
+  tick(): void {
+    this.#measure();
+  }
+
+  takeChanges(): [] {
+    if (this.#accepted !== NO_COST) this.#committing = sum(this.#committing, this.#accepted);
+    this.#accepted = NO_COST;
+    return [];
+  }
+
+  persisted(): void {
+    if (this.#committing !== NO_COST) this.#committed = sum(this.#committed, this.#committing);
+    this.#committing = NO_COST;
+    if (!this.#isPassWanted || this.#pass !== undefined) return;
+    this.#isPassWanted = false;
+    this.#pass = { steps: this.#space.settling(), memoryBytes: this.#host.memory.dataBytes };
+    this.#chore.wake();
+  }
+
+  /** A volume that reports no space at all may be wrong, so the commit itself decides. */
+  #roomAfter(cost: DiskCost, share: number): number {
+    const use = this.#use;
+    if (!use?.freeBytes) return Number.POSITIVE_INFINITY;
+    const unmeasured = sum(sum(this.#accepted, this.#committing), this.#committed);
+    return roomAfter(use, sum(unmeasured, cost), share);
+  }
+
+  #measure(): void {
+    this.#use = this.#space.measure();
+    this.#committed = NO_COST;
+  }
+
+  #step(step: Step): boolean {
+    const { clock, journal } = this.#host;
+    if (this.#pass === undefined) return false;
+    const { steps, memoryBytes } = this.#pass;
+    try {
+      while (!steps.next().done) if (step.over) return true;
+    } catch (error) {
+      if (!(error instanceof StorageError)) throw error;
+      // The next commit makes up for it, or fails.
+      this.#logger.warn("storage.uncompacted", { reason: error.message });
+    }
+    this.#measure();
+    this.#settled = this.#use && { use: this.#use, memoryBytes, atMs: clock.nowMs() };
+    this.#pass = undefined;
+    this.#endedPasses += 1;
+    if (this.#isPassWanted) journal.schedule(this);
+    return false;
+  }
+}
+
+function sum(one: DiskCost, other: DiskCost): DiskCost {
+  return { logBytes: one.logBytes + other.logBytes, rowBytes: one.rowBytes + other.rowBytes };
+}
