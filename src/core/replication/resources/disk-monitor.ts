@@ -9,13 +9,13 @@
 import type { Logger } from "#base/logging/log.ts";
 import { memoryShortage, named } from "#base/terms.ts";
 import type { DiskRoomStatus } from "../../contracts/api/disk-room.ts";
+import type { DiskPressure } from "../../contracts/interfaces/disk-space.ts";
 import type { GroupChange } from "../../contracts/interfaces/storage.ts";
 import {
   type CommitTimes,
   type DiskStatus,
   SLOW_COMMIT_MS,
 } from "../../contracts/protocol/disk.ts";
-import type { DiskRoom } from "./disk-room.ts";
 
 /** The length of a window without FAILOVER_TIMEOUT, as on a worker. */
 export const DISK_WINDOW_MS = 2_000;
@@ -37,9 +37,15 @@ export interface DiskMonitorOptions {
   readonly logger: Logger;
 }
 
+/** See disk-room.ts. */
+interface Room extends DiskPressure {
+  readonly status: DiskRoomStatus | undefined;
+  tick(): void;
+}
+
 export class DiskMonitor {
   /** Set by the node once it has a journal, unless its storage has no volume. */
-  room: DiskRoom | undefined;
+  room: Room | undefined;
   readonly #options: DiskMonitorOptions;
   #status: DiskStatus = { commitMs: 0, slow: false };
   /** The start of the current window's first commit. */
