@@ -10,6 +10,8 @@ debian_packages=(
 tools_for="${1:-test:long}"
 # Only test/deploy and test/package/processors.test.ts need these, and they are in the long tier.
 [ "$tools_for" != test:long ] || debian_packages+=(haproxy libc6-arm64-cross prometheus qemu-user)
+# The same holds for test/process/power-cuts.
+[ "$tools_for" != test:long ] || debian_packages+=(btrfs-progs e2fsprogs xfsprogs)
 
 install_debian_packages() {
   local missing=() as_root=(env) package

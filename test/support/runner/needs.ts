@@ -8,8 +8,11 @@
 
 const { TEST_STRICT, TEST_WITHOUT = "" } = process.env;
 const DECLARED = TEST_WITHOUT.split(",");
-/** The needs that no package provides. `root` is the right to mount and to create namespaces. */
-const CAPABILITIES = ["root", "docker"];
+/**
+ * The needs that no package provides. `root` is the right to mount and to create namespaces, and
+ * `loop` stands for loop devices.
+ */
+const CAPABILITIES = ["root", "loop", "docker"];
 
 const noted = new Set<string>();
 
