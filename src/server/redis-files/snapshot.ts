@@ -116,9 +116,9 @@ export class Snapshot implements Disposable {
   }
 
   *#withMembers(metadata: string, records: Iterable<Step>): Generator<Step> {
-    const { id, size, extra, isPacked } = parseMetadata(metadata);
+    const { id, size, bytes, extra, isPacked } = parseMetadata(metadata);
     this.#id = id;
-    this.shape = { size, hasFieldTtls: this.#hasFieldTtls && extra === TTL_MARK };
+    this.shape = { size, bytes, hasFieldTtls: this.#hasFieldTtls && extra === TTL_MARK };
     yield* records;
     if (!isPacked) this.#doneIds.add(id);
   }

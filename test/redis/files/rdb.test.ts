@@ -82,10 +82,12 @@ for (const { name, program, isPresent, dialect, version } of SERVERS) {
         await fillServer(port, { seed: SEED, hasFieldTtls });
       });
       expect(source.dialect).toBe(dialect);
-      const file = toRdb(source.records.map(sortedByName), { dialect });
-      expect(Number(file.toString("latin1", 6, 9))).toBe(version);
-      await using target = await startWith(program, file);
-      expect(await dumpServer(target.port, unorderedIn(program))).toEqual(source.dump);
+      for (const compresses of [false, true]) {
+        const file = toRdb(source.records.map(sortedByName), { dialect, compresses });
+        expect(Number(file.toString("latin1", 6, 9))).toBe(version);
+        await using target = await startWith(program, file);
+        expect(await dumpServer(target.port, unorderedIn(program))).toEqual(source.dump);
+      }
     });
 
     test("gets back a stream's values of the sizes that servers encode differently", async () => {

@@ -10,9 +10,10 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { runAtOnce } from "#base/scheduling/time-slice.ts";
 import { type RdbOptions, readRdb } from "#server/redis-files/rdb/read.ts";
 import { RdbWriter, type RdbWriterOptions } from "#server/redis-files/rdb/write.ts";
-import { isEntry } from "#server/redis-files/rdb/write-stream.ts";
+import { shapeOf } from "#server/redis-files/rdb/write-collection.ts";
 import { RedisFileError, type RedisRecord } from "#server/redis-files/records.ts";
 
 export function readRdbFile(path: string, options?: RdbOptions) {
@@ -43,7 +44,8 @@ export function toRdb(
   for (const [at, record] of records.entries()) {
     if (record.kind === "unsupported") throw new Error(record.reason);
     const isDivided = record.kind === "members" && record.isFirst && !record.isLast;
-    writer.add(record, isDivided ? shapeOf(records.slice(at)) : undefined);
+    writer.add(record, isDivided ? shapeOfFirst(records.slice(at)) : undefined);
+    if (writer.isFull) runAtOnce(writer.flush());
   }
   const { header } = writer.end();
   const file = Buffer.concat(chunks);
@@ -52,12 +54,11 @@ export function toRdb(
 }
 
 /** Of the collection that the records start with. */
-function shapeOf(records: readonly RedisRecord[]) {
-  const parts = records.filter((record) => record.kind === "members");
-  const members = parts
-    .slice(0, parts.findIndex(({ isLast }) => isLast) + 1)
-    .flatMap(({ type, members }) => (type === "stream" ? members.filter(isEntry) : members));
-  return { size: members.length, hasFieldTtls: members.some((it) => it.expiresAtMs !== undefined) };
+function shapeOfFirst(records: readonly RedisRecord[]) {
+  const all = records.filter((record) => record.kind === "members");
+  const parts = all.slice(0, all.findIndex(({ isLast }) => isLast) + 1);
+  const members = parts.flatMap((part) => part.members);
+  return parts[0] && shapeOf(parts[0].type, members);
 }
 
 /** Small files that these servers saved, with the same keys as far as they have their types. */

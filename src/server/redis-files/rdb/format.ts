@@ -101,6 +101,9 @@ export function isForeign(code: number | undefined, version: number): boolean {
 /** The first byte of a length that does not fit into 14 bits. */
 export const LENGTH_32 = 0x80;
 export const LENGTH_64 = 0x81;
+/** From this first byte on, a string is an integer of 1, 2 or 4 bytes. */
+export const INTEGER = 0xc0;
+export const COMPRESSED = 0xc3;
 
 /** The flags of an entry in a stream's listpack. */
 export const DELETED = 1;

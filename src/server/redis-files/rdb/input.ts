@@ -5,7 +5,7 @@ import { madeProgress, STEP_BYTES } from "#base/progress.ts";
 import { type Refusal, valueTooLarge } from "../records.ts";
 import { crc64 } from "./crc64.ts";
 import { Cursor, fileError } from "./cursor.ts";
-import { LENGTH_32, LENGTH_64 } from "./format.ts";
+import { COMPRESSED, INTEGER, LENGTH_32, LENGTH_64 } from "./format.ts";
 import { decompress, LZF_RATIO_MAX } from "./lzf.ts";
 
 const WINDOW_BYTES = 64 * 1024;
@@ -13,9 +13,6 @@ const WINDOW_BYTES = 64 * 1024;
 const PACK_BYTES_MAX = 64 * 1024 * 1024;
 /** A packed integer grows at most this much as a field of a stream's entry. */
 const UNPACKED_RATIO_MAX = 3;
-/** From this first byte on, a string is an integer of 1, 2 or 4 bytes. */
-const INTEGER = 0xc0;
-const COMPRESSED = 0xc3;
 const NOTHING = Buffer.alloc(0);
 
 export class RdbInput extends Cursor {

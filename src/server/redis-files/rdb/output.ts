@@ -3,6 +3,12 @@ import { LENGTH_32, LENGTH_64 } from "./format.ts";
 /** Up to this length, a loop copies a string faster than a call into the runtime. */
 const SHORT_TEXT = 32;
 
+/** The integer that is written exactly like this, if it has at most 15 characters. */
+export function integerIn(text: string): number | undefined {
+  if (text.length > 15 || !(text.charCodeAt(0) <= 0x39)) return undefined;
+  return /^(0|-?[1-9]\d*)$/.test(text) ? Number(text) : undefined;
+}
+
 /** A buffer that grows, with the encodings of an RDB file. */
 export class Output {
   size = 0;
@@ -39,7 +45,12 @@ export class Output {
   }
 
   string(text: string): this {
-    return this.length(text.length).text(text);
+    return this.startString(text.length).text(text);
+  }
+
+  /** The caller appends the string's bytes. */
+  startString(bytes: number): this {
+    return this.length(bytes);
   }
 
   length(value: number | bigint): this {
@@ -47,12 +58,14 @@ export class Output {
     const small = Number(value);
     if (small < 0x40) return this.byte(small);
     if (small < 0x4000) return this.byte(0x40 | (small >> 8)).byte(small);
-    const at = this.byte(LENGTH_32).#reserve(4);
-    this.#buffer.writeUInt32BE(small, at);
-    return this;
+    return this.byte(LENGTH_32).bigEndian32(small);
   }
 
-  /** Little-endian, as are the next two. It may be negative. */
+  /** Little-endian, as are the next three. It may be negative. */
+  int16(value: number): this {
+    return this.byte(value).byte(value >> 8);
+  }
+
   int32(value: number): this {
     const at = this.#reserve(4);
     this.#buffer.writeInt32LE(value | 0, at);
@@ -69,6 +82,12 @@ export class Output {
   double(value: number): this {
     const at = this.#reserve(8);
     this.#buffer.writeDoubleLE(value, at);
+    return this;
+  }
+
+  bigEndian32(value: number): this {
+    const at = this.#reserve(4);
+    this.#buffer.writeUInt32BE(value, at);
     return this;
   }
 

@@ -9,11 +9,14 @@ import { TYPES, VERSIONS } from "./format.ts";
 import type { Output } from "./output.ts";
 import { isEntry, StreamWriter } from "./write-stream.ts";
 import { timeOf } from "./write-timed-hash.ts";
+import { isWorthPacking, QuicklistWriter } from "./write-ziplist.ts";
 
 /** What the format states before a collection's members. */
 export interface CollectionShape {
   /** The members of all parts. A stream's group records don't count. */
   readonly size: number;
+  /** At least the size of their values. A list needs it to be compressed as a whole. */
+  readonly bytes?: number | undefined;
   /** Whether any field of a hash has a TTL. */
   readonly hasFieldTtls?: boolean | undefined;
 }
@@ -21,8 +24,14 @@ export interface CollectionShape {
 export function shapeOf(type: CollectionType, members: readonly CollectionMember[]) {
   return {
     size: hasIds(type) ? members.filter(isEntry).length : members.length,
+    bytes: members.reduce((sum, { value }) => sum + value.length, 0),
     hasFieldTtls: members.some(({ expiresAtMs }) => expiresAtMs !== undefined),
   };
+}
+
+interface Target extends Pick<Origin, "dialect"> {
+  readonly loadedVersion?: number | undefined;
+  readonly compresses?: boolean | undefined;
 }
 
 export class CollectionWriter {
@@ -33,11 +42,14 @@ export class CollectionWriter {
   readonly #isStream: boolean;
   readonly #size: number;
   readonly #serverVersion: number;
+  readonly #quicklist: QuicklistWriter | undefined;
   #stream: StreamWriter | undefined;
 
-  constructor(type: CollectionType, shape: CollectionShape, { dialect, loadedVersion }: Origin) {
+  constructor(type: CollectionType, shape: CollectionShape, target: Target) {
+    const { dialect, loadedVersion, compresses } = target;
+    const { size, bytes = 0 } = shape;
     this.#isStream = hasIds(type);
-    this.#size = shape.size;
+    this.#size = size;
     this.#serverVersion = loadedVersion ?? VERSIONS.fieldTtls[dialect];
     if (type === "stream") {
       const hasCounters = this.#serverVersion >= VERSIONS.libraries;
@@ -46,6 +58,10 @@ export class CollectionWriter {
     } else if (type === "hash" && shape.hasFieldTtls) {
       this.code = dialect === "valkey" ? TYPES.timedHashValkey : TYPES.timedHash;
       this.version = VERSIONS.fieldTtls[dialect];
+    } else if (type === "list" && compresses && isWorthPacking(size, bytes)) {
+      this.code = TYPES.quicklist;
+      this.version = VERSIONS.streams;
+      this.#quicklist = new QuicklistWriter(size, bytes);
     } else {
       this.code = TYPES[type];
       this.version = type === "zset" ? VERSIONS.binaryScores : VERSIONS.dump;
@@ -58,12 +74,13 @@ export class CollectionWriter {
     if (this.code === TYPES.timedHash) output.time(1);
     const start = { size: this.#size, firstPart, serverVersion: this.#serverVersion };
     if (this.#isStream) this.#stream = new StreamWriter(output, start);
-    else output.length(this.#size);
+    else output.length(this.#quicklist?.nodes ?? this.#size);
   }
 
   add(output: Output, member: CollectionMember): void {
     const { name, value, expiresAtMs } = member;
     if (this.#stream) this.#stream.add(output, member);
+    else if (this.#quicklist) this.#quicklist.add(output, value);
     else if (this.code === TYPES.list) output.string(value);
     else if (this.code === TYPES.set) output.string(name);
     else if (this.code === TYPES.zset) output.string(name).double(fromSortable(value));

@@ -37,11 +37,7 @@ export class Listpack {
 
   writeTo(output: Output): void {
     const [size, count] = [this.#elements.size + 7, Math.min(this.#count, UNCOUNTED)];
-    output
-      .length(size)
-      .int32(size)
-      .byte(count)
-      .byte(count >> 8);
+    output.startString(size).int32(size).int16(count);
     output.append(this.#elements.bytes).byte(PACK_END);
   }
 

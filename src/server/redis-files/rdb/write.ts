@@ -1,7 +1,9 @@
 /** Writes records as an RDB file of the lowest version that holds them. See ../DESIGN.md. */
 import { hasIds } from "#base/collection-types.ts";
 import { invariant } from "#base/invariant.ts";
+import { runAtOnce } from "#base/scheduling/time-slice.ts";
 import type { Dialect, LibraryRecord, MembersRecord, StringRecord } from "../records.ts";
+import { CompressingOutput } from "./compressing-output.ts";
 import { crc64, crc64OfZeros } from "./crc64.ts";
 import {
   AUXILIARY,
@@ -15,11 +17,14 @@ import {
 import { Output } from "./output.ts";
 import { type CollectionShape, CollectionWriter, shapeOf } from "./write-collection.ts";
 import { fitsTimedListpack, writeTimedListpack } from "./write-timed-hash.ts";
+import { writeZiplistOf, ziplistCodeOf } from "./write-ziplist.ts";
 
 export interface RdbWriterOptions {
   readonly dialect: Dialect;
-  /** Gets the file in order, in chunks that it may keep. Only `add` and `end` call it. */
+  /** Gets the file in order, in chunks that it may keep. The constructor does not call it. */
   readonly write: (chunk: Buffer) => void;
+  /** `rdbcompression`. The caller then runs `flush` whenever the writer `isFull`. */
+  readonly compresses?: boolean | undefined;
   /**
    * The version to start with. A pipe can't take a corrected header, so pass the one that `end`
    * returned for the same records, or the result of `versionFor`.
@@ -55,10 +60,12 @@ export function versionFor(
  * may be anywhere among them, and in any order.
  */
 export class RdbWriter {
+  /** The size of all that was flushed, before its compression. */
+  plainBytes = 0;
   readonly #options: RdbWriterOptions;
   readonly #firstVersion: number;
   #version: number;
-  #output = new Output(2 * CHUNK_BYTES);
+  #output: Output;
   #crc = 0n;
   #writtenBytes = 0;
   #db: number | undefined;
@@ -70,7 +77,7 @@ export class RdbWriter {
     this.#options = options;
     this.#firstVersion = options.version ?? VERSIONS.streams;
     this.#version = this.#firstVersion;
-    this.#output.text(headerOf(this.#version));
+    this.#output = this.#newOutput().text(headerOf(this.#version));
     const { dialect, loadedVersion } = options;
     // The header has the lowest version that holds the data, so it can't tell the origin.
     const fields = {
@@ -79,8 +86,13 @@ export class RdbWriter {
       ...(loadedVersion !== undefined && { [AUXILIARY.loadedVersion]: String(loadedVersion) }),
     };
     for (const [name, value] of Object.entries(fields)) {
-      this.#output.byte(OPCODES.aux).string(name).string(value);
+      this.#output.byte(OPCODES.aux);
+      for (const text of [name, value]) this.#output.length(text.length).text(text);
     }
+  }
+
+  get isFull(): boolean {
+    return this.#output.size >= CHUNK_BYTES;
   }
 
   /** The first part of a collection needs a `shape`, unless it is also the last. */
@@ -91,13 +103,26 @@ export class RdbWriter {
       this.#require(VERSIONS.libraries);
       this.#output.byte(OPCODES.library).string(record.source);
     }
-    if (this.#output.size >= CHUNK_BYTES) this.#flush();
+    if (this.isFull && !this.#options.compresses) runAtOnce(this.flush());
+  }
+
+  /** Writes what was added. The work may be paused at each `yield`. */
+  *flush(): Generator<undefined, void> {
+    const output = this.#output;
+    this.#output = this.#newOutput();
+    const chunks = output instanceof CompressingOutput ? yield* output.compress() : [output.bytes];
+    for (const chunk of chunks) {
+      this.#crc = crc64(chunk, this.#crc);
+      this.#writtenBytes += chunk.length;
+      this.#options.write(chunk);
+    }
+    this.plainBytes += output.size;
   }
 
   end(): WrittenRdb {
     invariant(this.#missing === 0, "the last collection is complete");
     this.#output.byte(OPCODES.end);
-    this.#flush();
+    runAtOnce(this.flush());
     const [first, header] = [this.#firstVersion, this.#version].map((version) =>
       Buffer.from(headerOf(version)),
     ) as [Buffer, Buffer];
@@ -123,6 +148,11 @@ export class RdbWriter {
       writeTimedListpack(this.#startKey(record, TYPES.timedListpack), members);
       return;
     }
+    const code = isFirst && isLast && this.#options.compresses ? ziplistCodeOf(record) : undefined;
+    if (code !== undefined) {
+      writeZiplistOf(this.#startKey(record, code), record);
+      return;
+    }
     const part = shapeOf(type, members);
     if (isFirst) {
       const whole = isLast ? part : shape;
@@ -138,8 +168,7 @@ export class RdbWriter {
   }
 
   #startCollection(record: MembersRecord, shape: CollectionShape): void {
-    const { dialect, loadedVersion } = this.#options;
-    const collection = new CollectionWriter(record.type, shape, { dialect, loadedVersion });
+    const collection = new CollectionWriter(record.type, shape, this.#options);
     this.#require(collection.version);
     collection.start(this.#startKey(record, collection.code), record.members);
     this.#collection = collection;
@@ -150,11 +179,7 @@ export class RdbWriter {
     this.#version = Math.max(this.#version, version);
   }
 
-  #flush(): void {
-    const { bytes } = this.#output;
-    this.#output = new Output(2 * CHUNK_BYTES);
-    this.#crc = crc64(bytes, this.#crc);
-    this.#writtenBytes += bytes.length;
-    this.#options.write(bytes);
+  #newOutput(): Output {
+    return new (this.#options.compresses ? CompressingOutput : Output)(2 * CHUNK_BYTES);
   }
 }

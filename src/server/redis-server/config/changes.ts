@@ -12,6 +12,7 @@ const CHANGEABLE = [
   "timeout",
   "maxclients",
   "save",
+  "rdbcompression",
   "appendfsync",
   "busy-reply-threshold",
 ] as const;

@@ -63,6 +63,7 @@ export const HONORED = {
   dir: one(parseDirectory),
   dbfilename: FILE_NAME,
   save: parseSaveRules,
+  rdbcompression: YES_OR_NO,
   appendonly: YES_OR_NO,
   appendfsync: choice("everysec", "always", "no"),
   appenddirname: FILE_NAME,

@@ -36,7 +36,7 @@ export const HARMLESS_DEFAULTS = readTable(`
 
   no-appendfsync-on-rewrite=no auto-aof-rewrite-min-size=67108864 auto-aof-rewrite-percentage=100
   aof-disable-auto-gc=no aof-load-broken-max-size=4194304 aof-use-rdb-preamble=yes
-  {aof-rewrite,rdb-save}-incremental-fsync=yes rdbcompression=yes rdb-del-sync-files=no
+  {aof-rewrite,rdb-save}-incremental-fsync=yes rdb-del-sync-files=no
   rdb-version-check=strict rdb-key-save-delay=0 key-load-delay=0
   loading-process-events-interval-bytes=2097152
 

@@ -38,6 +38,7 @@ export function parametersOf(
   const honored = showAll({
     dir: values.dir,
     ...(files && fileParameters(files, values)),
+    rdbcompression: values.rdbcompression ?? true,
     port: node.redisPort ?? 0,
     bind: bind.map(({ written }) => written).join(" "),
     unixsocket: path(node.redisSocket),

@@ -44,6 +44,7 @@ export class LiveConfig implements Configuration {
       maxmemory: dataLimitOf(node.memory.limitBytes),
       ...approximatedParameters(values),
       save: showSaveRules(saves.rules),
+      rdbcompression: values.rdbcompression === false ? "no" : "yes",
       appendfsync: syncs.mode,
     };
   }

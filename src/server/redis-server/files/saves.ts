@@ -26,7 +26,7 @@ const AOF: readonly Format[] = ["aof"];
 /** SAVE, BGSAVE or a rule, BGREWRITEAOF, and the saves of a node that starts or stops. */
 type Kind = "foreground" | "background" | "rewrite" | "first" | "last";
 
-export interface SavesParts extends ExtensionParts, Pick<SaveParts, "leader" | "syncs"> {
+export interface SavesParts extends ExtensionParts, Pick<SaveParts, "leader" | "syncs" | "values"> {
   readonly files: FileSettings;
   readonly ledger: Ledger;
   readonly logger: Logger;

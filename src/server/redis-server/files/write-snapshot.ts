@@ -7,6 +7,7 @@ import type { RdbWriterOptions } from "../../redis-files/rdb/write.ts";
 import type { Snapshot } from "../../redis-files/snapshot.ts";
 import type { ExtensionParts } from "../../serving/extension.ts";
 import { encodeSnapshot, KEPT_SHARE } from "../../serving/rdb/encode-snapshot.ts";
+import type { Values } from "../config/read.ts";
 import { disk } from "./disk.ts";
 import { SaveError } from "./errors.ts";
 
@@ -16,6 +17,8 @@ const SYNC_BYTES = 4 * 1024 * 1024;
 
 export interface WritingParts extends Pick<ExtensionParts, "node" | "garbage"> {
   readonly leader: Proposer;
+  /** The directives in effect, which CONFIG SET changes in place. */
+  readonly values: Pick<Values, "rdbcompression">;
   readonly signal: AbortSignal;
   /** Whether a supervisor is waiting, so that the save takes no rests. */
   readonly isUrgent: boolean;
@@ -28,6 +31,7 @@ export async function writeSnapshot(
   options: WritingParts & Pick<RdbWriterOptions, "dialect" | "loadedVersion" | "auxiliary">,
 ): Promise<number> {
   const { node, garbage, signal, isUrgent, dialect, loadedVersion, auxiliary } = options;
+  const compresses = options.values.rdbcompression ?? true;
   await using stack = new AsyncDisposableStack();
   const files: FileHandle[] = [];
   for (const path of paths) files.push(stack.use(await disk.create(path)));
@@ -50,7 +54,7 @@ export async function writeSnapshot(
     return encoded >= written + WRITE_BYTES ? flush() : undefined;
   }
   const encoding = { node, garbage, signal, isUrgent, dialect, loadedVersion, auxiliary };
-  const { header } = await encodeSnapshot(snapshot, { ...encoding, write, afterStep });
+  const { header } = await encodeSnapshot(snapshot, { ...encoding, compresses, write, afterStep });
   await flush();
   if (header !== undefined) await writeAll(files, [header], 0);
   return written;

@@ -27,23 +27,22 @@ export async function encodeSnapshot(
   options: EncodingOptions,
 ): Promise<WrittenRdb> {
   const { node, garbage, signal, isUrgent } = options;
-  let stepBytes = 0;
-  const write = (chunk: Buffer) => {
-    stepBytes += chunk.length;
-    options.write(chunk);
-    garbage?.made(GARBAGE * chunk.length);
-  };
-  const writer = new RdbWriter({ ...options, write });
+  const writer = new RdbWriter(options);
   const { scheduler } = node.clock;
   const hurried = scheduler.slice(signal);
   let slice = isUrgent ? hurried : scheduler.pacer.slice(signal);
-  for (const record of snapshot.records()) {
-    if (record !== undefined) writer.add(record, snapshot.shape);
-    if (!slice.over && stepBytes < STEP_BYTES_MAX) continue;
-    stepBytes = 0;
+  let countedBytes = 0;
+  async function endStep(): Promise<void> {
+    garbage?.made(GARBAGE * (writer.plainBytes - countedBytes));
+    countedBytes = writer.plainBytes;
     await options.afterStep();
     if (snapshot.keptBytes > KEPT_SHARE.hurrying * node.memory.limitBytes) slice = hurried;
     await slice.next();
+  }
+  for (const record of snapshot.records()) {
+    if (record !== undefined) writer.add(record, snapshot.shape);
+    if (writer.isFull) for (const _ of writer.flush()) if (slice.over) await endStep();
+    if (slice.over || writer.plainBytes >= countedBytes + STEP_BYTES_MAX) await endStep();
   }
   return writer.end();
 }

@@ -1,0 +1,118 @@
+/**
+ * Puts short members into one string, as Redis does, so that they are compressed together. Redis 6
+ * reads no listpacks of these types, whereas every later server converts a ziplist.
+ */
+import { fromSortable } from "#core/entries/collections/sortable.ts";
+import { memberBytes } from "../parts.ts";
+import type { MembersRecord } from "../records.ts";
+import { PACK_END, TYPES } from "./format.ts";
+import { integerIn, Output } from "./output.ts";
+import { UNCOUNTED } from "./packs.ts";
+
+/** Redis's default limits. It would keep a pack with a longer element as it is. */
+const LIMITS = { hash: 512, zset: 128, elementBytes: 64, nodeBytes: 8_192 };
+/** The total size, the offset of the last element, and the number of elements. */
+const HEADER_BYTES = 10;
+/** What a short element takes besides its bytes. */
+const ELEMENT_BYTES = 2;
+
+/** In a smaller collection, the header would cost more than compression gains. */
+export function isWorthPacking(size: number, bytes: number): boolean {
+  return size > 1 && bytes >= 64;
+}
+
+/** The type in the format, if this whole collection is a hash or sorted set for a ziplist. */
+export function ziplistCodeOf({ type, members }: MembersRecord): number | undefined {
+  if ((type !== "hash" && type !== "zset") || members.length > LIMITS[type]) return undefined;
+  let bytes = 0;
+  for (const member of members) {
+    const length = Math.max(member.name.length, member.value.length);
+    if (length > LIMITS.elementBytes || member.expiresAtMs !== undefined) return undefined;
+    bytes += memberBytes(member);
+  }
+  if (!isWorthPacking(members.length, bytes)) return undefined;
+  return type === "hash" ? TYPES.hashZiplist : TYPES.zsetZiplist;
+}
+
+export function writeZiplistOf(output: Output, { type, members }: MembersRecord): void {
+  const pack = new Ziplist();
+  if (type === "hash") for (const { name, value } of members) pack.add(name).add(value);
+  else {
+    // Redis does not sort a pack when it loads one.
+    const sorted = members.toSorted((a, b) =>
+      (a.value === b.value ? a.name < b.name : a.value < b.value) ? -1 : 1,
+    );
+    for (const { name, value } of sorted) {
+      pack.add(name).add(String(fromSortable(value)).replace("Infinity", "inf"));
+    }
+  }
+  pack.writeTo(output);
+}
+
+/** Writes a list as a series of ziplists, whose number the format states first. */
+export class QuicklistWriter {
+  /** How many are still to be written. None may be empty. */
+  nodes: number;
+  #elements: number;
+  #pack = new Ziplist();
+  #packBytes = 0;
+
+  /** If `bytes` is too high, the last nodes have one element each. */
+  constructor(size: number, bytes: number) {
+    this.nodes = Math.min(size, Math.ceil((bytes + ELEMENT_BYTES * size) / LIMITS.nodeBytes));
+    this.#elements = size;
+  }
+
+  add(output: Output, value: string): void {
+    this.#pack.add(value);
+    this.#packBytes += ELEMENT_BYTES + value.length;
+    this.#elements -= 1;
+    const isFull = this.#packBytes >= LIMITS.nodeBytes && this.nodes > 1;
+    if (!isFull && this.#elements >= this.nodes) return;
+    this.#pack.writeTo(output);
+    this.#pack = new Ziplist();
+    this.#packBytes = 0;
+    this.nodes -= 1;
+  }
+}
+
+class Ziplist {
+  readonly #elements = new Output(512);
+  #count = 0;
+  #lastAt = 0;
+
+  add(text: string): this {
+    const to = this.#elements;
+    const previousBytes = to.size - this.#lastAt;
+    this.#lastAt = to.size;
+    this.#count += 1;
+    if (previousBytes < 0xfe) to.byte(previousBytes);
+    else to.byte(0xfe).int32(previousBytes);
+    const value = integerIn(text);
+    // The lengths of strings are encoded like those of the file.
+    if (value === undefined) to.string(text);
+    else if (value >= 0 && value <= 12) to.byte(0xf1 + value);
+    else if (Math.abs(value) < 2 ** 7) to.byte(0xfe).byte(value);
+    else if (Math.abs(value) < 2 ** 15) to.byte(0xc0).int16(value);
+    else if (Math.abs(value) < 2 ** 23)
+      to.byte(0xf0)
+        .int16(value)
+        .byte(value >> 16);
+    else if (Math.abs(value) < 2 ** 31) to.byte(0xd0).int32(value);
+    else
+      to.byte(0xe0)
+        .int32(value)
+        .int32(Math.floor(value / 2 ** 32));
+    return this;
+  }
+
+  writeTo(output: Output): void {
+    const size = HEADER_BYTES + this.#elements.size + 1;
+    output
+      .startString(size)
+      .int32(size)
+      .int32(HEADER_BYTES + this.#lastAt)
+      .int16(Math.min(this.#count, UNCOUNTED));
+    output.append(this.#elements.bytes).byte(PACK_END);
+  }
+}
