@@ -9,7 +9,7 @@ import { memberBytes, valueBytesOf } from "./parts.ts";
 import type { MembersRecord, StringRecord } from "./records.ts";
 
 /** What a member takes besides its name and value, if it shares an entry with others. */
-const SHARING_BYTES = { packed: 2, chunked: 14 };
+export const SHARING_BYTES = { packed: 2, chunked: 14 };
 
 /** An estimate of the record's `Replica.bytes`. */
 export function memoryOf(record: StringRecord | MembersRecord): number {
@@ -23,13 +23,15 @@ export function memoryOf(record: StringRecord | MembersRecord): number {
     overhead += hasChunks && isShort(member.value) ? SHARING_BYTES.chunked : MEMBER_BYTES;
     if (member.expiresAtMs !== undefined) overhead += EXPIRY_INDEX_BYTES;
   }
+  if (!hasChunks && isPacked(record, bytes)) overhead = SHARING_BYTES.packed * members.length;
+  return keyBytes + ID_LENGTH + bytes + overhead;
+}
+
+/** Whether the members, which have this many bytes, fit in the entry of their key. */
+export function isPacked({ type, members, isFirst, isLast }: MembersRecord, bytes: number) {
+  if (!isFirst || !isLast || bytes > PACKED_MAX.bytes) return false;
   const hasTtls = members.some(({ expiresAtMs }) => expiresAtMs !== undefined);
-  const sizeMax = hasTtls ? PACKED_MAX.timedMembers : packedSizeMax(packedOrderOf(type));
-  const fits = members.length <= sizeMax && bytes <= PACKED_MAX.bytes;
-  const isPacked = fits && !hasChunks && record.isFirst && record.isLast;
-  return (
-    keyBytes + ID_LENGTH + bytes + (isPacked ? SHARING_BYTES.packed * members.length : overhead)
-  );
+  return members.length <= (hasTtls ? PACKED_MAX.timedMembers : packedSizeMax(packedOrderOf(type)));
 }
 
 export function largestValueOf(record: StringRecord | MembersRecord): number {

@@ -4,7 +4,7 @@ import { readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { EXIT } from "#base/exit-code.ts";
 import type { RedisRecord } from "#server/redis-files/records.ts";
-import { MemoryCheck } from "#tools/cli/import/redis/memory-check.ts";
+import { SwitchCheck } from "#tools/cli/import/redis/switch-check.ts";
 import { toRdb } from "../../support/data/rdb-files.ts";
 import { runCommands } from "../../support/data/redis-dataset.ts";
 import {
@@ -127,10 +127,10 @@ test.each([
 ] as const)("a dry run says %s for the INFO fields %j", async (outcome, fields) => {
   const cache = { maxmemory: 100_000, used_memory: 90_000, maxmemory_policy: "allkeys-lfu" };
   const info = Object.entries({ ...cache, db0: "keys=1,expires=1", ...fields });
-  const check = new MemoryCheck(info.map((field) => field.join(":")).join("\r\n"));
+  const check = new SwitchCheck(info.map((field) => field.join(":")).join("\r\n"));
   await check.add({ key: "page", value: JSON.stringify(VALUE) });
   using _ = spyOn(process.stderr, "write").mockReturnValue(true);
-  expect(check.report()).toEqual({ neededMaxmemory: MIB, switchOutcome: outcome });
+  expect(check.report()).toMatchObject({ neededMaxmemory: MIB, switchOutcome: outcome });
 });
 
 test.each([

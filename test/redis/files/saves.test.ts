@@ -84,7 +84,7 @@ test.if(canMount())(
   async () => {
     const disk = mountSmallDisk(64 * 1024) as SmallDisk;
     try {
-      await using node = await start(disk.path, ["--appendonly", "yes"]);
+      await using node = await start(disk.path, ["--appendonly", "yes", "--rdbcompression", "no"]);
       for (const command of ["SET a 1", "SAVE", "SETRANGE large 2000000 x"])
         await node.ask(command);
       const before = redisFilesIn(disk.path);

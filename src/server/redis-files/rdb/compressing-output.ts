@@ -51,7 +51,11 @@ export class CompressingOutput extends Output {
       }
       if (lzf.size > end - start - GAIN_MIN) continue;
       result.append(plain.subarray(done, header));
-      result.byte(COMPRESSED).length(lzf.size).length(end - start).append(lzf.bytes);
+      result
+        .byte(COMPRESSED)
+        .length(lzf.size)
+        .length(end - start)
+        .append(lzf.bytes);
       done = end;
     }
     // A view would keep the whole of the plain bytes in memory until the chunk is written.

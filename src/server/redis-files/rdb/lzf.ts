@@ -107,7 +107,8 @@ export class Compressor {
     for (let at = from; at < to; ) {
       const end = Math.min(to, at + LITERALS_MAX);
       output.setUint8(size++, end - at - 1);
-      for (; at + 4 <= end; at += 4, size += 4) output.setInt32(size, input.getInt32(at, true), true);
+      for (; at + 4 <= end; at += 4, size += 4)
+        output.setInt32(size, input.getInt32(at, true), true);
       while (at < end) output.setUint8(size++, input.getUint8(at++));
     }
     this.size = size;

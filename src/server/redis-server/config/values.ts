@@ -2,7 +2,7 @@
 
 import { readRedisBytes } from "#base/bytes.ts";
 import { refuseComment } from "../../config/paths.ts";
-import { NotAllowed, parseChoice } from "../../config/setting.ts";
+import { NotAllowed } from "../../config/setting.ts";
 import type { SaveRule } from "../file-settings.ts";
 import { toText } from "./syntax.ts";
 
@@ -40,7 +40,10 @@ export function choice<const T extends string>(...words: T[]): Parse<T> {
 
 export const BYTES = one(String);
 export const TEXT = one(toText);
-export const YES_OR_NO = one((value) => parseChoice(["yes", "no"])(value) === "yes");
+export const YES_OR_NO = one((value) => {
+  if (/^(yes|no)$/i.test(value)) return value.toLowerCase() === "yes";
+  throw new NotAllowed("expected one of yes, no", "argument must be 'yes' or 'no'");
+});
 
 export const SIZE = one((value) => {
   const bytes = readRedisBytes(value);

@@ -1,10 +1,13 @@
 /** The copies of Redis's files that kvnode keeps. No number of restarts can multiply them. */
-import { statfsSync, statSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
+import { roundBytes } from "#base/bytes.ts";
+import { CommandError, EXIT } from "#base/exit-code.ts";
 import type { Logger } from "#base/logging/log.ts";
 import type { FileSettings } from "../file-settings.ts";
-import { disk, namesIn, stamped } from "./disk.ts";
+import { disk, isDiskFull, namesIn, stamped } from "./disk.ts";
 import { type Found, find } from "./found.ts";
+import { sizeOf } from "./load-port.ts";
+import { roomBeside } from "./room.ts";
 
 export const COPY_DRAFT = "temp-kvnode-originals";
 const ORIGINALS = "kvnode-originals-";
@@ -31,11 +34,13 @@ export async function keepLastSave(files: FileSettings, save: Found): Promise<st
   const folder = join(files.directory, LAST_SAVE);
   if (await holds(folder, files, [save])) return folder;
   await disk.remove(folder);
-  const bytes = save.paths.reduce((sum, path) => sum + statSync(path).size, 0);
-  const { bavail, bsize } = statfsSync(files.directory);
-  if (bavail * bsize < ROOM.copies * bytes + ROOM.bytes) return undefined;
+  if (roomBeside(files) < ROOM.copies * bytesOf([save]) + ROOM.bytes) return undefined;
   await copyTo(folder, files, [save]);
   return folder;
+}
+
+export function bytesOf(all: readonly Found[]): number {
+  return sizeOf(all.flatMap(({ paths }) => paths));
 }
 
 async function holds(directory: string, files: FileSettings, all: readonly Found[]) {
@@ -67,6 +72,11 @@ async function copyTo(folder: string, { directory }: FileSettings, all: readonly
     await disk.sync(directory);
   } catch (error) {
     await disk.remove(draft).catch(() => {});
-    throw error;
+    if (!isDiskFull(error)) throw error;
+    throw new CommandError(
+      `kvnode can't keep a copy of Redis's files in ${directory}, because the disk is full or out ` +
+        `of inodes; the copy needs ${roundBytes(bytesOf(all))} besides kvnode's own files.`,
+      EXIT.temporary,
+    );
   }
 }

@@ -27,8 +27,9 @@ export const disk = {
 };
 
 export function isDiskFull(error: unknown): boolean {
-  const { code } = error as NodeJS.ErrnoException;
-  return code === "ENOSPC" || code === "EDQUOT";
+  const { code, cause } = error as NodeJS.ErrnoException;
+  if (code === "ENOSPC" || code === "EDQUOT" || code === "SQLITE_FULL") return true;
+  return cause instanceof Error && isDiskFull(cause);
 }
 
 /** Handles the failure of a step that a node on a full disk can start without. */

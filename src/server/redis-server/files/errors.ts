@@ -1,11 +1,12 @@
 /** The sentence for each way in which Redis's files can't be read or written. */
+import { CommandError } from "#base/exit-code.ts";
 import { StorageError } from "#core/contracts/interfaces/storage.ts";
 import type { FileSettings } from "../file-settings.ts";
 
 /** A save has ended for another reason than the disk. */
 export class SaveError extends Error {}
 
-const FULL = "the disk is full, so free some space";
+const FULL = "the disk is full or out of inodes, so free some space";
 const ADVICE: Readonly<Record<string, string>> = {
   ENOSPC: FULL,
   EDQUOT: FULL,
@@ -16,7 +17,9 @@ const ADVICE: Readonly<Record<string, string>> = {
 
 /** Throws any error that is a bug. */
 export function explain(error: unknown, { directory }: FileSettings): string {
-  if (error instanceof SaveError || error instanceof StorageError) return error.message;
+  if ([SaveError, StorageError, CommandError].some((kind) => error instanceof kind)) {
+    return (error as Error).message;
+  }
   const { code, syscall, dest, path = directory } = error as NodeJS.ErrnoException & Renaming;
   if (code === undefined || syscall === undefined) throw error;
   const user = process.getuid?.();

@@ -17,6 +17,7 @@ import {
 import type { ExtensionParts } from "../../serving/extension.ts";
 import { LoadBatch } from "./load-batch.ts";
 import { noRoom, unsupported } from "./load-errors.ts";
+import type { LoadRoom } from "./load-room.ts";
 
 const BATCH_BYTES = 1024 * 1024;
 /** The garbage from each of a batch's bytes. */
@@ -27,6 +28,7 @@ type KeyRecord = Exclude<RedisRecord, LibraryRecord>;
 export interface RecordLoadParts extends Pick<ExtensionParts, "node" | "server" | "garbage"> {
   readonly leader: Proposer;
   readonly slice: TimeSlice;
+  readonly room: LoadRoom;
   /** Whether the keys that the eviction policy allows may be dropped. */
   readonly evicts: boolean;
 }
@@ -69,17 +71,17 @@ export class RecordLoad {
 
   /** Writes all that may not be dropped, and measures the rest. Throws RedisFileError. */
   async writeRequired(records: RecordSteps<unknown>): Promise<void> {
-    const { server, node, slice } = this.#parts;
+    const { server, node, slice, room } = this.#parts;
     // Like Redis, it loads more than `maxmemory`.
     using _overdraft = node.memory.borrowOverdraft(this.processBytes - node.memory.dataLimitBytes);
     for (const record of records) {
       if (slice.over) await slice.next();
       if (record !== undefined) this.contentBytes += contentBytes(record);
       if (record?.kind === "library") {
-        await server.libraries.change({ do: "load", text: record.source });
+        if (!room.isLacking) await server.libraries.change({ do: "load", text: record.source });
       } else if (record !== undefined && !hasExpired(record, this.#startedAtMs)) {
         if (this.#isEvictable(record)) this.#measure(record);
-        else this.#batch.add(this.#checked(record));
+        else this.#add(record);
         if (this.#batch.bytes >= BATCH_BYTES) await this.#flush();
       }
     }
@@ -88,7 +90,7 @@ export class RecordLoad {
 
   /** Takes the same records again, and writes the evictable keys that fit. */
   async writeEvictable(records: RecordSteps<unknown>, limitBytes: number): Promise<void> {
-    const { node, leader, slice } = this.#parts;
+    const { node, leader, slice, room } = this.#parts;
     const { memory } = node;
     // The sizes are estimates, and the engine must not refuse the rest of a key.
     using _room = memory.borrowOverdraft(memory.processLimitBytes);
@@ -109,11 +111,11 @@ export class RecordLoad {
         this.droppedBytes += bytes;
         continue;
       }
-      this.#batch.add(this.#checked(record));
+      this.#add(record);
       usedBytes += bytes;
       if (this.#batch.bytes < BATCH_BYTES) continue;
       await this.#flush();
-      usedBytes = leader.replica.bytes;
+      if (!room.isLacking) usedBytes = leader.replica.bytes;
     }
     await this.#flush();
   }
@@ -144,6 +146,12 @@ export class RecordLoad {
     return largestValueOf(record) > server.maxValueBytes ? Number.POSITIVE_INFINITY : bytes;
   }
 
+  #add(record: KeyRecord): void {
+    const checked = this.#checked(record);
+    this.#parts.room.sizes.add(checked);
+    this.#batch.add(checked);
+  }
+
   #checked(record: KeyRecord): StringRecord | MembersRecord {
     const { maxValueBytes } = this.#parts.server;
     if (record.kind !== "unsupported" && largestValueOf(record) <= maxValueBytes) return record;
@@ -157,8 +165,12 @@ export class RecordLoad {
   }
 
   async #flush(): Promise<void> {
-    const { leader, server, node, garbage } = this.#parts;
-    await this.#batch.write(server.service);
+    const { leader, server, node, garbage, room } = this.#parts;
+    try {
+      if (!room.isLacking) await this.#batch.write(server.service);
+    } catch (error) {
+      room.noteFull(node.journal.failure ?? error);
+    }
     garbage.made(GARBAGE * this.#batch.bytes);
     this.#batch = new LoadBatch(leader);
     if (node.memory.roomBytes < 0) throw noRoom();

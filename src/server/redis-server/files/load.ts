@@ -23,6 +23,7 @@ import { noRoom, orDrop, wouldEvict } from "./load-errors.ts";
 import { isFullCache } from "./load-limits.ts";
 import { sizeOf } from "./load-port.ts";
 import { RecordLoad } from "./load-records.ts";
+import { LoadRoom } from "./load-room.ts";
 import type { StagingStorage } from "./staging-storage.ts";
 import { dropPathOf } from "./survey.ts";
 
@@ -50,7 +51,7 @@ interface Source {
   records(onRead: (bytes: number) => void): RecordSteps<unknown>;
 }
 
-/** Resolves once the data is durable. Throws UsageError, and the errors of the disk. */
+/** Resolves once the data is durable. Throws CommandError, and the errors of the disk. */
 export async function load(parts: LoadParts): Promise<Partial<Origin>> {
   const { node, found } = parts;
   const { path } = found;
@@ -77,6 +78,7 @@ async function loadFiles(parts: LoadParts): Promise<Partial<Origin>> {
     parts.onProgress?.({ loadedBytes, totalBytes });
   };
   report(0);
+  const room = new LoadRoom(parts);
   const source =
     found.format === "rdb"
       ? openRdb(parts, cleanup)
@@ -90,7 +92,7 @@ async function loadFiles(parts: LoadParts): Promise<Partial<Origin>> {
   const { eviction, dataLimitBytes } = node.memory;
   const isSwitch = source.isFromRedis && !parts.isOwn;
   const evicts = eviction !== "none" && (isSwitch || files.hasMaxMemory === true);
-  const records = new RecordLoad({ ...parts, slice, evicts });
+  const records = new RecordLoad({ ...parts, slice, room, evicts });
   const onRead = (bytes: number) => report(loadedBytes + bytes / (evicts ? 2 : 1));
   await records.writeRequired(source.records(onRead));
   const dropPath = dropPathOf(files, found);
@@ -101,6 +103,7 @@ async function loadFiles(parts: LoadParts): Promise<Partial<Origin>> {
   // A refusal must name a limit that fits, so it measures as much of the data as it can.
   const limitBytes = keepsAll ? records.processBytes : records.cacheBytes;
   if (evicts) await records.writeEvictable(source.records(onRead), limitBytes);
+  room.check();
   await runInSlices(leader.replica.indexing(), slice);
   stopping.throwIfAborted();
   const { droppedKeys, droppedBytes, evictableBytes } = records;
@@ -108,7 +111,12 @@ async function loadFiles(parts: LoadParts): Promise<Partial<Origin>> {
   if (keepsAll && evictableBytes > 0 && (droppedKeys > 0 || dataBytes >= dataLimitBytes)) {
     throw orDrop(wouldEvict(dataBytes, dataLimitBytes), dropPath);
   }
-  staging.adopt();
+  try {
+    staging.adopt();
+  } catch (error) {
+    room.noteFull(error);
+    room.check();
+  }
   if (droppedKeys > 0) logger.warn("redis.keys_dropped", { path, keys: droppedKeys });
   const elapsedMs = Math.round(performance.now() - startedMs);
   logger.info("redis.files_loaded", { path, keys: leader.replica.keys, elapsedMs });

@@ -8,15 +8,20 @@ import type { Snapshot } from "../../redis-files/snapshot.ts";
 import type { ExtensionParts } from "../../serving/extension.ts";
 import { encodeSnapshot, KEPT_SHARE } from "../../serving/rdb/encode-snapshot.ts";
 import type { Values } from "../config/read.ts";
+import type { FileSettings } from "../file-settings.ts";
 import { disk } from "./disk.ts";
 import { SaveError } from "./errors.ts";
+import { noRoomFor, roomBeside } from "./room.ts";
 
 const WRITE_BYTES = 1024 * 1024;
 /** One sync of a large file at the end could delay the syncs of the clients' writes. */
 const SYNC_BYTES = 4 * 1024 * 1024;
+/** A save up to this size may use the reserve. After a flush, it frees the room of the last one. */
+const SMALL_BYTES = 64 * 1024;
 
 export interface WritingParts extends Pick<ExtensionParts, "node" | "garbage"> {
   readonly leader: Proposer;
+  readonly files: FileSettings;
   /** The directives in effect, which CONFIG SET changes in place. */
   readonly values: Pick<Values, "rdbcompression">;
   readonly signal: AbortSignal;
@@ -37,12 +42,20 @@ export async function writeSnapshot(
   for (const path of paths) files.push(stack.use(await disk.create(path)));
   const chunks: Buffer[] = [];
   let [encoded, written, synced] = [0, 0, 0];
+  let fits = true;
   const write = (chunk: Buffer) => {
     chunks.push(chunk);
     encoded += chunk.length;
   };
   async function flush(): Promise<void> {
-    await writeAll(files, chunks.splice(0), written);
+    const addedBytes = files.length * (encoded - written);
+    if (fits && encoded > SMALL_BYTES && addedBytes > roomBeside(options.files)) {
+      // The rest is only measured, so that the error can say how much room is lacking.
+      fits = false;
+      for (const path of paths) await disk.truncate(path, 0);
+    }
+    const due = chunks.splice(0);
+    if (fits) await writeAll(files, due, written);
     written = encoded;
     if (isUrgent || written < synced + SYNC_BYTES) return;
     for (const file of files) await writeBack(file);
@@ -56,6 +69,7 @@ export async function writeSnapshot(
   const encoding = { node, garbage, signal, isUrgent, dialect, loadedVersion, auxiliary };
   const { header } = await encodeSnapshot(snapshot, { ...encoding, compresses, write, afterStep });
   await flush();
+  if (!fits) throw noRoomFor("A save", files.length * written, options.files);
   if (header !== undefined) await writeAll(files, [header], 0);
   return written;
 }

@@ -18,9 +18,9 @@ import type { RedisTarget } from "./connection.ts";
 import { type Copied, copyKey, EntrySink, type KeySink } from "./entry-sink.ts";
 import { watchEvictions } from "./evictions.ts";
 import { copyLibraries, previewLibraries, readLibraries } from "./libraries.ts";
-import { MemoryCheck } from "./memory-check.ts";
 import { scanKeys } from "./scan.ts";
 import { openServers, type RedisServers } from "./servers.ts";
+import { SwitchCheck } from "./switch-check.ts";
 import { parseRedisUrl, showAddress } from "./url.ts";
 import { checkUsedCommands } from "./used-commands.ts";
 
@@ -56,7 +56,7 @@ export async function importRedis(url: string, options: RedisImportOptions): Pro
   const commands = options.dryRun ? await checkUsedCommands(servers.connections) : {};
   // No change of image replaces a cluster.
   const [info = "", ...others] = servers.infos;
-  const memory = onlyChecks && others.length === 0 ? new MemoryCheck(info) : undefined;
+  const memory = onlyChecks && others.length === 0 ? new SwitchCheck(info) : undefined;
   const source: KeySource = {
     name: { from: showAddress(target) },
     keyCount: servers.keyCount,

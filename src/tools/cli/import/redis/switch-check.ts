@@ -1,17 +1,19 @@
-/** Tells a dry run how much memory the keys need, and what a change of image would do with them. */
+/** Tells a dry run the memory and disk space that the keys need, and what a switch would do. */
+import { bytesOfKey } from "#base/binary-keys.ts";
 import { roundBytes } from "#base/bytes.ts";
 import { nearestPolicy } from "#base/eviction.ts";
+import { runAtOnce } from "#base/scheduling/time-slice.ts";
+import { toByteString } from "#base/utf8.ts";
+import { unquoted } from "#base/value-bytes.ts";
 import { memberFromJson } from "#core/entries/collections/member-json.ts";
 import { CONTAINER_BYTES_MIN } from "#server/config/max-memory.ts";
+import { DiskSizes } from "#server/redis-files/disk-sizes.ts";
 import { memoryOf } from "#server/redis-files/load-sizes.ts";
-import { isFullCache, limitsFor } from "#server/redis-server/files/load-limits.ts";
+import { RdbWriter } from "#server/redis-files/rdb/write.ts";
+import type { MembersRecord, StringRecord } from "#server/redis-files/records.ts";
+import { diskFor, isFullCache, limitsFor } from "#server/redis-server/files/load-limits.ts";
 import { printNote } from "../../io/output.ts";
-import {
-  type Chunk,
-  type CollectionKey,
-  type StoredEntry,
-  valueBytesOf,
-} from "../../transfer/operations.ts";
+import type { Chunk, CollectionKey, StoredEntry } from "../../transfer/operations.ts";
 import type { KeySink } from "./entry-sink.ts";
 
 const MIB = 1024 ** 2;
@@ -25,8 +27,18 @@ const OUTCOMES = {
 };
 
 /** It takes the place of a node, and only adds up sizes. */
-export class MemoryCheck implements KeySink {
+export class SwitchCheck implements KeySink {
   readonly #info: string;
+  readonly #disk = new DiskSizes();
+  /** INFO lacks the size of Redis's RDB file, so the keys are encoded to find it. */
+  readonly #rdb = new RdbWriter({
+    dialect: "redis",
+    compresses: true,
+    write: ({ length }) => {
+      this.#rdbBytes += length;
+    },
+  });
+  #rdbBytes = 0;
   #bytes = 0;
 
   /** `info` is Redis's reply to INFO, or empty. */
@@ -34,9 +46,9 @@ export class MemoryCheck implements KeySink {
     this.#info = info;
   }
 
-  async add(entry: StoredEntry): Promise<boolean> {
-    const key = { db: 0, key: entry.key, expiresAtMs: expiryOf(entry.ttl) };
-    this.#bytes += memoryOf({ kind: "string", ...key, value: "" }) + valueBytesOf(entry);
+  async add({ key, value: json, raw, ttl }: StoredEntry): Promise<boolean> {
+    const value = raw ? atob(JSON.parse(json)) : toByteString(unquoted(json));
+    this.#add({ kind: "string", db: 0, key: bytesOfKey(key), expiresAtMs: expiryOf(ttl), value });
     return true;
   }
 
@@ -47,8 +59,16 @@ export class MemoryCheck implements KeySink {
     });
     const part = { type, members, isFirst: chunk.isFirst, isLast: isWhole };
     const expiresAtMs = expiryOf(chunk.ttl);
-    this.#bytes += memoryOf({ kind: "members", db: 0, key, expiresAtMs, ...part });
+    this.#add({ kind: "members", db: 0, key: bytesOfKey(key), expiresAtMs, ...part });
     return true;
+  }
+
+  #add(record: StringRecord | MembersRecord): void {
+    this.#bytes += memoryOf(record);
+    this.#disk.add(record);
+    // The size of a large collection is not known yet, so each part counts as a collection.
+    this.#rdb.add(record.kind === "string" ? record : { ...record, isFirst: true, isLast: true });
+    if (this.#rdb.isFull) runAtOnce(this.#rdb.flush());
   }
 
   async remove(): Promise<void> {}
@@ -61,10 +81,12 @@ export class MemoryCheck implements KeySink {
   report() {
     const { maxmemoryMib, containerMib } = limitsFor(this.#bytes);
     const container = roundBytes(Math.max(CONTAINER_BYTES_MIN, containerMib * MIB));
+    const neededDisk = this.#neededDisk();
     if (this.#bytes > 0) {
       printNote(
         "For the keys of this database, kvnode redis-server needs a maxmemory of about " +
-          `${maxmemoryMib}mb, and a container with ${container} of memory.`,
+          `${maxmemoryMib}mb, and a container with ${container} of memory. Unless ` +
+          `persistence is off, it needs about ${roundBytes(neededDisk)} of free disk space.`,
       );
     }
     const maxmemory = Number(this.#field("maxmemory") ?? 0);
@@ -75,7 +97,17 @@ export class MemoryCheck implements KeySink {
           "maxmemory before you switch.",
       );
     }
-    return { neededMaxmemory: maxmemoryMib * MIB, ...(this.#info && { switchOutcome: outcome }) };
+    const needs = { neededMaxmemory: maxmemoryMib * MIB, neededDisk };
+    return { ...needs, ...(this.#info && { switchOutcome: outcome }) };
+  }
+
+  #neededDisk(): number {
+    this.#rdb.end();
+    const appendOnly = this.#field("aof_enabled") === "1";
+    const aofBytes = appendOnly ? Number(this.#field("aof_current_size") ?? 0) : 0;
+    const rdbBytes = this.#rdbBytes;
+    const sizes = { loadedBytes: aofBytes || rdbBytes, allBytes: aofBytes + rdbBytes };
+    return diskFor(this.#disk, { ...sizes, appendOnly, compresses: true });
   }
 
   #outcomeWith(maxmemory: number): keyof typeof OUTCOMES {

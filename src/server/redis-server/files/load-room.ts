@@ -1,0 +1,85 @@
+/** Whether the disk has room for a load, and for the node's first save; see ../DESIGN.md. */
+import { join } from "node:path";
+import { roundBytes } from "#base/bytes.ts";
+import { DATA_FOLDER } from "#base/data-names.ts";
+import { KvError } from "#base/errors.ts";
+import { CommandError, EXIT } from "#base/exit-code.ts";
+import { DiskSizes } from "../../redis-files/disk-sizes.ts";
+import type { Values } from "../config/read.ts";
+import { type FileSettings, persists } from "../file-settings.ts";
+import { isDiskFull, namesIn } from "./disk.ts";
+import type { Found } from "./found.ts";
+import { diskFor, type RedisFiles } from "./load-limits.ts";
+import { sizeOf } from "./load-port.ts";
+import { reportedFreeBytes } from "./room.ts";
+
+const MIB = 1024 ** 2;
+/** Any earlier run has left a data directory, which this load has set aside, or a copy. */
+const SIGNS_OF_USE = /^kvnode-(data-|originals-|last-save)/;
+
+interface Parts {
+  readonly files: FileSettings;
+  readonly values: Pick<Values, "rdbcompression">;
+  readonly found: Found;
+}
+
+export class LoadRoom {
+  /** Of the records that the load keeps. */
+  readonly sizes = new DiskSizes();
+  readonly #parts: Parts;
+  readonly #redisFiles: RedisFiles;
+  /** What was free before this start. */
+  readonly #freeBytes: number;
+  readonly #isFirstLoad: boolean;
+  #hasFilled = false;
+
+  constructor(parts: Parts) {
+    const { files, values, found } = parts;
+    const { directory, dbFilename, appendOnly } = files;
+    const data = join(directory, DATA_FOLDER);
+    this.#parts = parts;
+    this.#redisFiles = {
+      loadedBytes: sizeOf(found.paths),
+      allBytes: sizeOf([...new Set(found.paths).add(join(directory, dbFilename))]),
+      appendOnly,
+      compresses: values.rdbcompression ?? true,
+    };
+    const takenBytes = sizeOf(namesIn(data).map((name) => join(data, name)));
+    // Both figures are rounded up, or exactly the space that a refusal names would not be enough.
+    this.#freeBytes = Math.ceil((reportedFreeBytes(directory) + takenBytes) / MIB) * MIB;
+    this.#isFirstLoad = persists(files) && !namesIn(directory).some((it) => SIGNS_OF_USE.test(it));
+  }
+
+  /** The load then only measures its remaining records, so that the refusal names their size. */
+  get isLacking(): boolean {
+    return this.#hasFilled || (this.#isFirstLoad && this.#neededBytes > this.#freeBytes);
+  }
+
+  /** Handles the failure of a write. It throws the error again unless the disk has filled up. */
+  noteFull(error: unknown): void {
+    const isInReserve = error instanceof KvError && error.details.neededDiskBytes !== undefined;
+    if (!isInReserve && !isDiskFull(error)) throw error;
+    this.#hasFilled = true;
+  }
+
+  /** Throws CommandError if room is lacking. */
+  check(): void {
+    if (!this.isLacking) return;
+    const { files, found } = this.#parts;
+    const neededBytes = this.#neededBytes;
+    const cause =
+      neededBytes > this.#freeBytes
+        ? `has only ${roundBytes(this.#freeBytes)}; enlarge the volume, or free some space`
+        : "has filled up during the load; check its quota, and what else writes to it";
+    throw new CommandError(
+      `${found.path} can't be loaded: kvnode needs ${roundBytes(neededBytes)} of free space for its ` +
+        "own files, a copy of Redis's files and one save, but the disk that holds " +
+        `${files.directory} ${cause}. Redis's files are unchanged.`,
+      EXIT.temporary,
+    );
+  }
+
+  get #neededBytes(): number {
+    return diskFor(this.sizes, this.#redisFiles);
+  }
+}
