@@ -6,10 +6,12 @@ import { createHash } from "node:crypto";
 import type { Random } from "#base/random.ts";
 import type { Wire } from "../../redis/wire.ts";
 import { between, chance, logUniform } from "../../simulation/draw.ts";
-import { dumpServer, runCommands } from "../../support/data/redis-dataset.ts";
+import { type DumpedKey, dumpServer, runCommands } from "../../support/data/redis-dataset.ts";
 
 /** Under deferred syncs, no write is acknowledged while one this old waits for its sync. */
 const UNSYNCED_MS_MAX = 2_000;
+/** A node compares its clocks anew at each start. See test/redis/allowances.md. */
+const EXPIRY_DRIFT_MS_MAX = 5_000;
 
 interface Transaction {
   readonly number: number;
@@ -78,8 +80,11 @@ export class History {
     await runCommands(this.#modelPort, commands);
     const { keys: expected } = await dumpServer(this.#modelPort);
     const names = Object.keys({ ...keys, ...expected });
-    const wrong = names.filter((name) => !Bun.deepEquals(keys[name], expected[name]));
-    if (wrong.length > 0) throw new Error(`These keys differ from Redis's: ${wrong.join(" ")}`);
+    const wrong = names.find((name) => !agree(keys[name], expected[name]));
+    if (wrong) {
+      const [ours, theirs] = [keys, expected].map((it) => Bun.inspect(it[wrong]).slice(0, 200));
+      throw new Error(`${wrong} is ${ours}, but in Redis it is ${theirs}.`);
+    }
     this.#deletable = names.flatMap((name) => name.match(/witness:\d+/) ?? []);
     this.sent = [];
     return lost.length;
@@ -105,7 +110,7 @@ export class History {
       ["INCRBY", "sum", `${number}`],
       // Large values fill the commit log, and so bring on checkpoints.
       ["SET", witness, text(logUniform(random, 10, 700_000))],
-      ["SET", some("string"), text(logUniform(random, 10, 20_000)), "PXAT", `${4e12 + number}`],
+      ["SET", some("string"), text(logUniform(random, 10, 20_000)), "EXAT", `${4e9 + 60 * number}`],
       ["HSET", some("hash"), some("field"), `${number}`],
       ["ZADD", some("zset"), `${number}`, `${between(random, 1, 500)}`],
       ["RPUSH", list, text(100)],
@@ -113,4 +118,10 @@ export class History {
     ];
     return { number, witness, adds: true, commands };
   }
+}
+
+function agree(ours: DumpedKey | undefined, theirs: DumpedKey | undefined): boolean {
+  if (ours === undefined || theirs === undefined) return false;
+  const driftMs = Math.abs(ours.expiresAtMs - theirs.expiresAtMs);
+  return driftMs <= EXPIRY_DRIFT_MS_MAX && Bun.deepEquals(ours.value, theirs.value);
 }
