@@ -48,9 +48,10 @@ const READS: Line[] = [
   ["EVAL_RO", "return {redis.call('DBSIZE'), redis.call('KEYS', '*')}", "0"],
   ["SCRIPT", "LOAD", "return 1"],
 ];
-/** All but the first change nothing, and their usual reply would confirm an unstored write. */
 const WRITES: Line[] = [
   "SET string newer",
+  "BLPOP list 1",
+  // These change nothing, so their usual reply would confirm an unstored write.
   "DEL gone",
   "SADD set b",
   "SET string new NX",

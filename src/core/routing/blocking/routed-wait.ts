@@ -155,7 +155,7 @@ export class RoutedWait implements Waiting {
   }
 
   #failed(error: unknown, sentAtMs: number): void {
-    if (!(error instanceof KvError) || !clearsUp(error)) {
+    if (!(error instanceof KvError) || !clearsUp(error) || this.#isRefusedByDisk(error)) {
       this.#fail(error);
       return;
     }
@@ -165,6 +165,13 @@ export class RoutedWait implements Waiting {
       this.#doubt(sentAtMs, this.#nowMs() - (typeof ageMs === "number" ? ageMs : 0));
     }
     this.#retry();
+  }
+
+  /** A node that shows unstored writes has no successor, and a timeout would mean an empty key. */
+  #isRefusedByDisk({ outcome }: KvError): boolean {
+    const { router, partition } = this.#room;
+    if (outcome !== "refused" || this.#doubtSinceMs !== undefined) return false;
+    return router.parts.node.groups.get(partition)?.showsUnstored === true;
   }
 
   /** An attempt that was still unanswered long after it was sent had found no earlier outcome. */

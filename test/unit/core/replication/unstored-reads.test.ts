@@ -5,6 +5,7 @@ import { createInterpreter } from "#server/redis/interpreter/interpreter.ts";
 import { kvErrorOf } from "../../../support/checks/kv-error.ts";
 import { keptStorages } from "../../../support/in-process/kept-storages.ts";
 import { MemoryCluster } from "../../../support/in-process/memory-cluster.ts";
+import { FlushingGroup } from "../engine/flushing-group.ts";
 import { operationsOf, redisServer } from "../engine/redis-leader.ts";
 
 const newStorages = keptStorages();
@@ -53,16 +54,29 @@ test("reads that wait for a write are answered when the disk rejects that write"
 });
 
 test("a read in the rejected batch is answered, and a write without effect is not", async () => {
-  const { storages, ask, atOnce } = await startNode();
+  const { storages, service, ask, atOnce } = await startNode();
   // The others wait for this write, and then share a batch.
   const stored = ask("INCR key").then(() => storages.fail("leader"));
   const batch = Promise.all([
     kvErrorOf(() => ask("INCR key")),
     ask("GET key"),
     kvErrorOf(() => ask("SETNX key other")),
+    service.readLinearizable("key"),
   ]);
   await atOnce(stored);
-  expect(await atOnce(batch)).toMatchObject([INDETERMINATE, "3", REFUSED]);
+  expect(await atOnce(batch)).toMatchObject([INDETERMINATE, "3", REFUSED, { value: "3" }]);
+});
+
+test("a flush whose mark is unstored holds up no read", async () => {
+  const storages = newStorages();
+  const options = { followers: 0, writeQuorum: 0, createStorage: storages.create };
+  const group = new FlushingGroup(options, { readsOnFailedDisk: true });
+  await group.start();
+  await group.fill(100);
+  storages.fail("leader");
+  expect(await kvErrorOf(() => group.flush())).toMatchObject(INDETERMINATE);
+  expect(await group.ask("GET old:1")).toBeUndefined();
+  expect(await group.ask(["EVAL", "return redis.call('DBSIZE')", "0"])).toBe(":0\r\n");
 });
 
 test("the record of an unstored write does not confirm its retry", async () => {
