@@ -25,6 +25,7 @@ import {
   STARTED,
   writePidFile,
 } from "./daemon.ts";
+import { explainFullStart } from "./files/full-start.ts";
 import { prepareLoadingPort } from "./files/load-port.ts";
 import { serveWithFiles } from "./files/serve.ts";
 import { checkImage } from "./image.ts";
@@ -92,7 +93,13 @@ async function serve(
     if (socket !== undefined) notifySystemd(socket);
   };
   const input = { configured: settings, described, logger, loadingPort, onStarted };
-  await serveWithFiles(input, files, translation);
+  try {
+    await serveWithFiles(input, files, translation);
+  } catch (error) {
+    // A member may have its data on another disk, and its own errors name that.
+    const isElsewhere = settings.dataDirectory !== undefined && !usesDir;
+    throw isElsewhere ? error : explainFullStart(error, files.directory);
+  }
 }
 
 /** Redis logs one line for each of these, in this order. */

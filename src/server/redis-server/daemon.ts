@@ -4,9 +4,10 @@ import { dlopen } from "bun:ffi";
 import { spawn } from "node:child_process";
 import { appendFileSync, rmSync, writeFileSync } from "node:fs";
 import { basename } from "node:path";
-import { attempt, succeeds } from "#base/attempt.ts";
-import { CommandEnd, EXIT, UsageError } from "#base/exit-code.ts";
+import { attempt } from "#base/attempt.ts";
+import { CommandEnd, CommandError, EXIT, UsageError } from "#base/exit-code.ts";
 import type { Logger } from "#base/logging/log.ts";
+import { isDiskFull } from "./files/disk.ts";
 
 /** Internal variable. It marks the process that runs in the background. */
 export const IN_BACKGROUND = "KVNODE_IN_BACKGROUND";
@@ -40,6 +41,13 @@ export function openLogFile(path: string): (line: string) => void {
     appendFileSync(path, "");
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
+    if (isDiskFull(error)) {
+      throw new CommandError(
+        `The logfile ${path} can't be created, because its disk is full or out of inodes ` +
+          `(${code}); make room for one file.`,
+        EXIT.temporary,
+      );
+    }
     throw new UsageError(
       `The logfile ${path} can't be written (${code}): check its directory and permissions, or ` +
         'set logfile to "".',
@@ -50,12 +58,16 @@ export function openLogFile(path: string): (line: string) => void {
 
 /** As in Redis, the node runs without the file if it can't be written. */
 export function writePidFile(path: string, logger: Logger): void {
-  if (succeeds(() => writeFileSync(path, `${process.pid}\n`))) {
-    process.on("exit", () => attempt(() => rmSync(path)));
-    return;
+  const remove = () => attempt(() => rmSync(path));
+  try {
+    writeFileSync(path, `${process.pid}\n`);
+    process.on("exit", remove);
+  } catch (error) {
+    // A full disk leaves the file empty.
+    if (isDiskFull(error)) remove();
+    const advice = isDiskFull(error) ? "its disk is full" : "check its directory and permissions";
+    logger.warn("settings.ignored", { reason: `The pidfile ${path} can't be written: ${advice}.` });
   }
-  const reason = `The pidfile ${path} can't be written: check its directory and permissions.`;
-  logger.warn("settings.ignored", { reason });
 }
 
 const AF_UNIX = 1;

@@ -1,0 +1,64 @@
+/** The exit code and the sentence of a start that has failed for lack of disk space or inodes. */
+import { statfsSync } from "node:fs";
+import { join } from "node:path";
+import { attempt } from "#base/attempt.ts";
+import { roundBytes } from "#base/bytes.ts";
+import { DATA_FOLDER, DATABASE_FILE } from "#base/data-names.ts";
+import { CommandError, EXIT } from "#base/exit-code.ts";
+import { SocketFileError } from "#base/net/unix-socket.ts";
+import { size } from "#base/words.ts";
+import { ROW_SPACE, reserveFor } from "#core/contracts/interfaces/disk-space.ts";
+import { logPathsOf } from "#core/storage/data-directory.ts";
+import { walBytes } from "#core/storage/wal.ts";
+import { sizeOf } from "./load-port.ts";
+
+/** A WAL up to its checkpoint, a new log and the small files. */
+const START_BYTES = 4 * 1024 * 1024;
+/** The files and folders of a new directory, with the drafts of a save. */
+const START_INODES = 24;
+
+/** Returns any other error unchanged. Call it once the start has removed its temporary files. */
+export function explainFullStart(error: unknown, directory: string): unknown {
+  if (!(error instanceof CommandError) || error.cause instanceof SocketFileError) return error;
+  const code = rootCodeOf(error);
+  // SQLite reports an exceeded quota like a failing disk, and its message mentions both.
+  const message = code === "SQLITE_IOERR_WRITE" ? error.message : sentenceFor(code, directory);
+  return message === undefined ? error : new CommandError(message, EXIT.temporary);
+}
+
+function rootCodeOf(error: Error): unknown {
+  return error.cause instanceof Error ? rootCodeOf(error.cause) : Reflect.get(error, "code");
+}
+
+function sentenceFor(code: unknown, directory: string): string | undefined {
+  const data = join(directory, DATA_FOLDER);
+  const volume = attempt(() => statfsSync(data)) ?? attempt(() => statfsSync(directory));
+  if (volume === undefined) return undefined;
+  const { files: inodes, ffree: freeInodes, bavail, bsize } = volume;
+  const [freeBytes, neededBytes] = [bavail * bsize, neededBytesIn(data)];
+  const cause = `kvnode can't start, because the disk that holds ${directory}`;
+  // A file system that allocates its inodes on demand reports none.
+  const lacksInodes = inodes > 0 && freeInodes < START_INODES;
+  if (lacksInodes && (code === "ENOSPC" || code === "SQLITE_CANTOPEN")) {
+    const space = freeBytes < neededBytes ? ` and ${roundBytes(neededBytes)}` : "";
+    return `${cause} is out of inodes; remove files until ${START_INODES} inodes${space} are free.`;
+  }
+  if (code !== "ENOSPC" && code !== "EDQUOT" && code !== "SQLITE_FULL") return undefined;
+  if (freeBytes < neededBytes) {
+    return `${cause} is full; it has ${size(freeBytes)} free, and needs ${roundBytes(neededBytes)}.`;
+  }
+  return (
+    `${cause} is full, although it reports ${size(freeBytes)} free; check its quota, or free at ` +
+    `least ${roundBytes(neededBytes)} more.`
+  );
+}
+
+/**
+ * It includes the reserve, so that the node can write too. It is an upper bound, because the rows
+ * of the log and the WAL may replace others.
+ */
+function neededBytesIn(data: string): number {
+  const database = join(data, DATABASE_FILE);
+  const replayedBytes = walBytes(database) + ROW_SPACE * sizeOf(logPathsOf(database));
+  return START_BYTES + replayedBytes + reserveFor(sizeOf([database]) + replayedBytes);
+}
