@@ -55,6 +55,7 @@ const TIMERS = {
   "core/replication/rollback/lost-writes.ts": 1,
   // Timeouts, retries and reports.
   "core/engine/blocking/wait-request.ts": 1,
+  "core/replication/clock/clock-keeper.ts": 1,
   "core/replication/election/candidate.ts": 3,
   "core/replication/election/election-timer.ts": 1,
   "core/replication/group/group-cache.ts": 1,

@@ -92,6 +92,7 @@ const OF_NODES_AND_WORKERS = [
   "leader.leads",
   "clock.advanced",
   "clock.unconfirmed",
+  "clock.stepped",
   "leader.deposed",
   "leader.handed_over",
   "leader.slow",

@@ -67,6 +67,7 @@ const SENTENCES: Partial<Record<LogEvent, string>> = {
   "takeover.defers": "The node lets a better candidate go first.",
   "clock.advanced": "The group clock advanced by {downtimeMs} of downtime.",
   "clock.unconfirmed": "Too few nodes reported the downtime, so keys expire that much later.",
+  "clock.stepped": "The wall clock has jumped, and keys expire by the new time.",
   "leader.leads": "The node became leader in epoch {epoch}.",
   "leader.deposed": "The node stepped down, because epoch {promised} has begun.",
   "leader.handed_over": "The node handed over its leadership of epoch {epoch}.",

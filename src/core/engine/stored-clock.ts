@@ -40,12 +40,12 @@ export class StoredClock {
     }
     if (INJECTED_BUG === "clock-uncommitted") return !this.isDue(clockMs);
     if (INJECTED_BUG === "clock-old") return this.#committedMs > 0;
-    return clockMs - this.#committedMs < CLOCK_EVERY_MS;
+    return isRecent(this.#committedMs, clockMs);
   }
 
   /** Whether it is time to store the clock again, although no write needs it. */
   isDue(clockMs: number): boolean {
-    return clockMs - this.#proposedMs >= CLOCK_EVERY_MS;
+    return !isRecent(this.#proposedMs, clockMs);
   }
 
   /**
@@ -55,6 +55,7 @@ export class StoredClock {
   store(forgottenMs = 0): Write {
     const leader = this.#leader;
     const clockMs = Math.max(1, leader.clockMs());
+    const downtimeMs = Math.floor(leader.downtime.totalMs);
     const known = metadataOf(leader.replica.get(METADATA_KEY));
     this.isCommitted(clockMs);
     this.#proposed ??= { sequence: leader.sequence + 1, clockMs };
@@ -62,9 +63,14 @@ export class StoredClock {
     const metadata = {
       ...leader.downtime.fix(),
       clockMs,
-      downtimeMs: leader.downtime.totalMs,
+      downtimeMs,
       forgottenMs: Math.max(forgottenMs, known.forgottenMs),
     };
     return { key: METADATA_KEY, value: metadataToValue(metadata) };
   }
+}
+
+/** The clock of a single node may have gone back with its wall clock. */
+function isRecent(storedMs: number, clockMs: number): boolean {
+  return Math.abs(clockMs - storedMs) < CLOCK_EVERY_MS;
 }

@@ -158,7 +158,7 @@ export class TransactionRequest implements Request {
       return;
     }
     // An earlier attempt may have left only its idempotency record.
-    if (once !== undefined && this.isInDoubt && mayBeForgotten(attempt?.doubtMs, view, leader)) {
+    if (once !== undefined && this.isInDoubt && mayBeForgotten(attempt?.doubtMs, leader)) {
       throw forgotten();
     }
     if (conditions.length > 0) checkConditions(conditions, view, leader.replica);

@@ -11,9 +11,13 @@ export function readWallClock(source: ReadSource): number {
   return timeOfDayMs;
 }
 
-/** Continues with the origin of an earlier run, unless the clocks have moved apart since. */
-export function inheritClockOrigin(source: ReadSource, originMs: number): void {
-  ORIGINS.set(source, originMs);
+/**
+ * The origin for Redis's files. A fixed one also applies while the wall clock precedes it, or
+ * a server with the right time would load every key as expired.
+ */
+export function savedOriginOf(source: ReadSource): number {
+  const { fixedOrigin } = source.downtime;
+  return fixedOrigin?.hasEnded === false ? fixedOrigin.originMs : clockOriginOf(source);
 }
 
 /**
@@ -21,8 +25,10 @@ export function inheritClockOrigin(source: ReadSource, originMs: number): void {
  * changes. Otherwise a time that a client has set would come back different.
  */
 export function clockOriginOf(source: ReadSource): number {
+  const { fixedOrigin } = source.downtime;
+  if (fixedOrigin?.isInForce) return fixedOrigin.originMs;
   const measure = () => Math.round(readWallClock(source) - source.clockMs());
-  const known = ORIGINS.get(source) ?? Number.NaN;
+  const known = ORIGINS.get(source) ?? fixedOrigin?.originMs ?? Number.NaN;
   if (Math.abs(measure() - known) <= ORIGIN_SLACK_MS) return known;
   // The process may have been paused between its readings of the two clocks.
   const now = measure();

@@ -39,6 +39,11 @@ export interface GroupSettings extends TombstoneSettings {
   readonly pendingBytes: number;
   /** Whether a node without peers answers reads while its disk fails; see leader/DESIGN.md. */
   readonly readsOnFailedDisk?: boolean;
+  /**
+   * Set if keys expire by the wall clock while the node has no peer. `savedOriginMs` is the origin
+   * that its last save or load has used.
+   */
+  readonly unixClock?: { readonly savedOriginMs: number | undefined } | undefined;
   /** Overrides THRIFT_AFTER_TURNS for the simulator, whose bursts of load are short. */
   readonly thriftAfterTurns?: number;
   /** Overrides all sizes of a catch-up for the simulator, whose states are tiny. */

@@ -4,6 +4,7 @@ import type { YoungGarbage } from "#base/memory/young-garbage.ts";
 import type { Interpreter } from "#core/engine/view.ts";
 import type { AcceptLink } from "#core/links/network.ts";
 import type { Node } from "#core/replication/node/node.ts";
+import type { NodeSettings } from "#core/replication/options.ts";
 import type { RedisParts } from "../redis/session/parts.ts";
 import type { Origin } from "../redis-files/records.ts";
 import type { NodeStorage } from "./load-storage.ts";
@@ -15,6 +16,7 @@ export interface Extension extends Pick<Interpreter, "wrote"> {
   readonly redis?: Pick<RedisParts, "persistence" | "flushedAll" | "configuration" | "syncs">;
   /** The server for which RDB files are written. */
   readonly origin?: () => Partial<Origin>;
+  readonly unixClock?: NodeSettings["unixClock"];
   wrap?(storage: NodeStorage): NodeStorage;
   /** See MembershipCheckParts. */
   readonly unloadedData?: () => string | undefined;

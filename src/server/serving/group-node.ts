@@ -29,7 +29,8 @@ export function serveGroupNode(
     ...options,
     extension,
     create: (parts) => {
-      const node = new Node(parts);
+      const settings = { ...parts.settings, unixClock: extension?.unixClock };
+      const node = new Node({ ...parts, settings });
       const { clock } = node;
       const forward = createForward(node, parts.network);
       const anyKey = createForwardingService(node, { forward, clock });
@@ -61,6 +62,7 @@ export function serveGroupNode(
           membership.stop();
           await node.handOver(HAND_OVER_MS);
           await node.drain(DRAIN_MS);
+          node.group.leader?.storeClockStep();
           const isSettled = () => node.group.leader === undefined || !node.group.replica.isDirty;
           await poll(clock, isSettled, { timeoutMs: OWN_WRITES_MS });
           node.stop();

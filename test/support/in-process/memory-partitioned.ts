@@ -20,6 +20,7 @@ import { Worker, type WorkerSettings } from "#core/worker/worker.ts";
 import { MemoryControllerStore } from "#playground/simulation/memory-controller-store.ts";
 import { PLAIN_SETTINGS } from "#playground/simulation/plain-settings.ts";
 import { liveOf } from "../checks/live-entries.ts";
+import { functionsOf } from "../stand-ins/wall-clock.ts";
 import { VirtualWorld } from "./virtual-world.ts";
 
 export interface MemoryPartitionedOptions {
@@ -52,6 +53,8 @@ export class WorkerPlace {
   address: string;
   /** Its heartbeats do not arrive. */
   cutFromController = false;
+  /** How far its wall clock is ahead of the true time. */
+  wallAheadMs = 0;
 
   constructor(cluster: MemoryPartitioned, settings: WorkerSettings) {
     this.#cluster = cluster;
@@ -83,7 +86,10 @@ export class WorkerPlace {
     const settings = { ...this.settings, ...change };
     const worker = new Worker({
       settings,
-      clock,
+      clock: {
+        ...functionsOf(clock),
+        timeOfDayMs: () => clock.timeOfDayMs() + this.wallAheadMs,
+      },
       network,
       random: nextRandom(),
       storage: createStorage(this.id),

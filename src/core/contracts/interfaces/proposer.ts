@@ -32,10 +32,22 @@ export interface ChangeObserver {
   flushes(prefix: string): void;
 }
 
+/** The origin of a group clock that follows the wall clock (replication/clock). */
+export interface FixedOrigin {
+  /** The Unix time at which the group clock read 0. */
+  readonly originMs: number;
+  /** Whether the node has gained a peer, so that its clock no longer follows the wall clock. */
+  readonly hasEnded: boolean;
+  /** False once it has ended, and while the wall clock precedes the origin. */
+  readonly isInForce: boolean;
+}
+
 /** The time that passed while the whole group was down (replication/clock). */
 export interface Downtime {
   /** How much of the group clock is downtime, in ms. */
   readonly totalMs: number;
+  /** Set if the node has started as a single `kvnode redis-server`. */
+  readonly fixedOrigin?: FixedOrigin | undefined;
   /** Throws `recovering` while it is undecided whether this expiry time passed during downtime. */
   checkExpiry(expiresAtMs: number): void;
   /** Rules out any further advance, because the clock is being stored with the returned fields. */
@@ -115,7 +127,7 @@ export interface Proposer {
 export type ReadSource = Pick<Proposer, "replica" | "partition" | "clockMs" | "isCommitted"> & {
   /** Absent in a local read, because only the leader's wall clock counts. */
   timeOfDayMs?(): number;
-  readonly downtime: Pick<Downtime, "checkExpiry">;
+  readonly downtime: Pick<Downtime, "checkExpiry" | "fixedOrigin">;
   /** Absent if the reader never waits for uncommitted writes. */
   readonly commitWatermark?: number;
   readonly showsUnstored?: boolean;

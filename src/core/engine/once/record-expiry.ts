@@ -39,7 +39,7 @@ export class RecordExpiry {
     const { leader, guard } = this.#parts;
     const isFull = guard.staysTight || leader.replica.internalKeys > FULL * REMEMBERED_MAX;
     const earlyMs = isFull ? REMEMBERED_MS - REMEMBERED_MS_MIN : 0;
-    const nowMs = requestClockMs(leader.clockMs(), leader.downtime);
+    const nowMs = requestClockMs(leader);
     const keys = leader.replica.expiredInternalKeys(nowMs + earlyMs, limit);
     // A new leader first lets the nodes repeat their requests, however long there was no leader.
     const isNew = leader.monotonicMs() - this.#startedAtMs < REMEMBERED_MS_MIN;

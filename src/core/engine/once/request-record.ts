@@ -130,12 +130,12 @@ export function findEarlier(once: Once, replica: Replica): Earlier | undefined {
  * Whether the record of a request that was sent this long ago may have been deleted. The request
  * clock stops while the group is down, so the request may even appear older than the clock.
  */
-export function mayBeForgotten(ageMs: number | undefined, view: View, leader: Proposer): boolean {
+export function mayBeForgotten(ageMs: number | undefined, leader: Proposer): boolean {
   // The cutoff need not be committed: it only rises, and a higher one only adds doubt.
   const { forgottenMs } = metadataOf(leader.replica.get(METADATA_KEY));
   if (forgottenMs === 0) return false;
   if (ageMs === undefined || ageMs >= REMEMBERED_MS) return true;
-  return requestClockMs(view.clockMs, leader.downtime) - ageMs <= forgottenMs;
+  return requestClockMs(leader) - ageMs <= forgottenMs;
 }
 
 /** Adds the record of a request that is being applied to its batch. */
@@ -152,8 +152,7 @@ export function remember(
 
 /** Writes a record. Throws `overloaded` if there are too many. */
 export function putRecord(id: RequestId, record: RequestRecord, view: View, leader: Proposer) {
-  const { replica, downtime } = leader;
-  if (replica.internalKeys >= REMEMBERED_MAX) {
+  if (leader.replica.internalKeys >= REMEMBERED_MAX) {
     throw refusal(
       "overloaded",
       `${REMEMBERED_MAX} requests with an Idempotency-Key arrived within a minute; try again in ` +
@@ -161,6 +160,6 @@ export function putRecord(id: RequestId, record: RequestRecord, view: View, lead
     );
   }
   const value = encodeRecord(record);
-  const expiresAtMs = Math.ceil(requestClockMs(view.clockMs, downtime) + REMEMBERED_MS);
+  const expiresAtMs = Math.ceil(requestClockMs(leader) + REMEMBERED_MS);
   view.put(recordKeyOf(id.idempotencyKey), { value }, expiresAtMs);
 }

@@ -2,7 +2,7 @@
 
 import { KvError } from "#base/errors.ts";
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
-import type { Downtime } from "../../contracts/interfaces/proposer.ts";
+import type { Proposer } from "../../contracts/interfaces/proposer.ts";
 import type { Entry } from "../../entries/formats/entry.ts";
 
 /** How long a record is kept if memory allows. */
@@ -18,8 +18,10 @@ export const REMEMBERED_MAX = 500_000;
  * Returns the time by which records age: the group clock without downtime. A client cannot retry
  * while the group is down, so its record must still be there afterward.
  */
-export function requestClockMs(clockMs: number, downtime: Downtime): number {
-  return INJECTED_BUG === "downtime-ages-records" ? clockMs : clockMs - downtime.totalMs;
+export function requestClockMs(leader: Proposer): number {
+  // A request's own time won't do, because the downtime may since have taken up a step.
+  const clockMs = leader.clockMs();
+  return INJECTED_BUG === "downtime-ages-records" ? clockMs : clockMs - leader.downtime.totalMs;
 }
 
 /** Returns when the recorded request was applied, in ms by the request clock. */

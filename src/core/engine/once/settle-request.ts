@@ -46,7 +46,7 @@ export class SettleRequest implements Request {
       this.#settled = "void" in record ? { outcome: "void" } : { outcome: "applied", version };
       return;
     }
-    if (!mayBeForgotten(request.ageMs, view, leader)) {
+    if (!mayBeForgotten(request.ageMs, leader)) {
       putRecord(request, { void: true }, view, leader);
       this.#settled = { outcome: "void" };
     }

@@ -66,7 +66,7 @@ export function storedSerial(replica: Replica, key: string): number | undefined 
 export function recordedReply(
   attempt: SlotAttempt,
   view: View,
-  { replica, downtime }: Proposer,
+  leader: Proposer,
 ): string | undefined {
   const { serial, doubtMs } = attempt;
   const value = view.getMember(slotKeyOf(attempt))?.value;
@@ -75,7 +75,7 @@ export function recordedReply(
   if (record && record.serial > serial && INJECTED_BUG !== "serial-outdated") throw OUTDATED;
   // An older record shows that this request has never overwritten it.
   if (record !== undefined || doubtMs === undefined) return undefined;
-  if (requestClockMs(view.clockMs, downtime) - doubtMs > slotCutoffMs(replica)) return undefined;
+  if (requestClockMs(leader) - doubtMs > slotCutoffMs(leader.replica)) return undefined;
   throw forgotten();
 }
 
@@ -83,7 +83,7 @@ export function recordedReply(
 export function putSlot(key: string, record: SlotRecord, view: View, leader: Proposer): void {
   const value = encodeSlot(record);
   // Equal times make it cheap to replace a record in the expiry index.
-  const seconds = Math.ceil(requestClockMs(view.clockMs, leader.downtime) / 1_000);
+  const seconds = Math.ceil(requestClockMs(leader) / 1_000);
   const expiresAtMs = 1_000 * seconds + REMEMBERED_MS;
   // It is no key of the client, so it does not count toward the limits of the request.
   view.writes.set({ key, value, type: "bytes", expiresAtMs, clientVersion: undefined });

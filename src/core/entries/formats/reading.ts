@@ -60,7 +60,8 @@ export function readChange(
   if ((entry.expiresAtMs ?? metadata?.earliestMs) === undefined) return readEntry(entry, clockMs);
   const [nowMs, zeroMs] = [Math.floor(clockMs()), originMs?.()];
   const { key, value, type, epoch, sequence, ttlMs } = readEntry(entry, () => nowMs);
-  const read = { key, value, type, epoch, sequence, ttlMs, readAtMs: zeroMs && zeroMs + nowMs };
+  const readAtMs = zeroMs === undefined ? undefined : zeroMs + nowMs;
+  const read = { key, value, type, epoch, sequence, ttlMs, readAtMs };
   if (metadata?.earliestMs === undefined) return read;
   const fields = new PackedMembers("");
   for (const { name, value, expiresAtMs } of new PackedMembers(metadata.extra).all()) {

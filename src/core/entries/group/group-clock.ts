@@ -62,6 +62,14 @@ export class GroupClock {
     this.#baseMs += downtimeMs;
   }
 
+  /** Continues the clock of a leader that has so far kept its time in another way. */
+  resume(clockMs: number, epoch: number, nowMs: number): void {
+    this.#baseMs = clockMs;
+    this.#atMs = nowMs;
+    this.#leads = true;
+    this.#epoch = epoch;
+  }
+
   /** Makes this node's own clock the group clock, because it leads in this epoch. */
   lead(epoch: number, nowMs: number): void {
     if (!this.#leads && this.#atMs !== undefined) {

@@ -19,10 +19,14 @@ export function isMetadata(entry: Entry): boolean {
 export interface GroupMetadata {
   /**
    * The group clock in milliseconds. It never advances faster than real time. Keys expire by this
-   * clock, so the nodes' own clocks need not agree.
+   * clock, so the nodes' own clocks need not agree. Only in a single `kvnode redis-server` does it
+   * follow the steps of the wall clock.
    */
   readonly clockMs: number;
-  /** How much of `clockMs` is downtime. Idempotency keys age by the rest, the *request clock*. */
+  /**
+   * How much of `clockMs` is downtime or such steps, which may make it negative. Idempotency keys
+   * age by the rest, the *request clock*.
+   */
   readonly downtimeMs: number;
   /** By the request clock, the time of the newest request whose key was evicted; 0 if none was. */
   readonly forgottenMs: number;

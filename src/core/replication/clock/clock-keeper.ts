@@ -2,6 +2,7 @@
  * Keeps one node's group clock in any role, and carries it across a restart: the node stores a
  * reading of the group clock and its wall clock with the group record, and reports that reading
  * plus the wall-clock time since. A new leader decides from such reports (leader-clock.ts).
+ * A single `kvnode redis-server` needs none of that until it has a peer (unix-clock.ts).
  */
 
 import { refusal } from "#base/errors.ts";
@@ -15,14 +16,13 @@ import {
 } from "../../entries/group/group-metadata.ts";
 import type { ClockHost } from "./host.ts";
 import { later } from "./reports.ts";
+import { STEP_MS_MIN, UnixClock } from "./unix-clock.ts";
 
 /** `Date.now` rounds down, so a difference of two readings may be this much too long. */
 const RESOLUTION_MS = 1;
 
 /** What a node knew about the clock when it started. */
 interface Restart {
-  /** Undefined if it had never stored one. */
-  readonly stored: ClockReading | undefined;
   /** The time in its metadata entry. */
   readonly metadataMs: number;
 }
@@ -30,6 +30,12 @@ interface Restart {
 export class ClockKeeper {
   readonly #host: ClockHost;
   readonly #clock = new GroupClock();
+  /** Replaces `#clock` while it is set. */
+  #unix: UnixClock | undefined;
+  /** Its `downtimeMs` at the start, or after the last step that was logged. */
+  #loggedDowntimeMs = 0;
+  /** The last reading that was stored, if any. */
+  #stored: ClockReading | undefined;
   /** Set from a restart until a leader has confirmed the time. The clock lacks the downtime. */
   #restart: Restart | undefined;
   /** False for a directory of release 0.1 or 0.2. It has no readings to count downtime from. */
@@ -38,11 +44,26 @@ export class ClockKeeper {
   /** The host must have its record and its replica. */
   constructor(host: ClockHost) {
     this.#host = host;
-    this.#hasStoredReadings = host.options.builds.storedLevel > 0;
-    if (!host.empty || host.rolledBack) {
-      const metadataMs = metadataOf(host.replica.get(METADATA_KEY)).clockMs;
-      this.#restart = { stored: host.record.clock, metadataMs };
+    const { builds, clock, unixClock } = host.options;
+    const metadata = metadataOf(host.replica.get(METADATA_KEY));
+    this.#hasStoredReadings = builds.storedLevel > 0;
+    this.#stored = host.record.clock;
+    if (unixClock !== undefined && !this.#hasPeer) {
+      const stepped = () => void clock.after(0, () => this.#stepped());
+      this.#unix = new UnixClock({ ...unixClock, clock, metadata, stored: this.#stored, stepped });
+      this.#loggedDowntimeMs = this.#unix.downtimeMs;
+    } else if (!host.empty || host.rolledBack) {
+      this.#restart = { metadataMs: metadata.clockMs };
     }
+  }
+
+  get unix(): UnixClock | undefined {
+    return this.#unix;
+  }
+
+  /** Whether the wall clock has gone back behind the stored reading. One of the two is wrong. */
+  get isBehind(): boolean {
+    return this.#host.options.clock.timeOfDayMs() < (this.#stored?.timeOfDayMs ?? 0);
   }
 
   /** Whether the clock may lack this node's downtime. */
@@ -52,6 +73,7 @@ export class ClockKeeper {
 
   /** The group clock in ms, as known to this node. */
   read(): number {
+    if (this.#unix !== undefined) return this.#unix.read();
     if (!this.#clock.started) {
       this.sync();
     }
@@ -66,6 +88,8 @@ export class ClockKeeper {
     const { replica, leader, follower, options } = this.#host;
     const stored = INJECTED_BUG === "lives-anew" ? undefined : replica.get(METADATA_KEY);
     const metadata = metadataOf(stored);
+    const unix = this.#unix;
+    if (unix !== undefined && !this.#hasPeer) return metadata;
     const clockMs = Math.max(first, metadata.clockMs);
     const epoch = metadata.epoch ?? stored?.epoch ?? 0;
     const nowMs = options.clock.nowMs();
@@ -77,7 +101,34 @@ export class ClockKeeper {
     } else if (follower.leadership?.epoch === epoch && clockMs !== this.#restart?.metadataMs) {
       this.#restart = undefined;
     }
+    if (unix !== undefined) this.#endUnixClock(unix);
     return metadata;
+  }
+
+  get #hasPeer(): boolean {
+    const { roster, follower } = this.#host;
+    return roster.members.length > 1 || follower.leadership !== undefined;
+  }
+
+  /** A leader's clock continues from there. A follower has joined a group with another clock. */
+  #endUnixClock(unix: UnixClock): void {
+    const { leader, options } = this.#host;
+    unix.hasEnded = true;
+    this.#unix = undefined;
+    if (leader !== undefined) this.#clock.resume(unix.read(), leader.epoch, options.clock.nowMs());
+  }
+
+  #stepped(): void {
+    const unix = this.#unix;
+    if (unix === undefined) return;
+    // A pause between the readings of the two clocks looks like a step, until the next reading.
+    unix.read();
+    const stepMs = Math.round(unix.downtimeMs - this.#loggedDowntimeMs);
+    if (Math.abs(stepMs) < STEP_MS_MIN) return;
+    this.#loggedDowntimeMs = unix.downtimeMs;
+    this.#host.options.logger.warn("clock.stepped", { stepMs });
+    // This stores the step, and deletes what has expired before a step back could revive it.
+    this.#host.leader?.tick();
   }
 
   /** As leader, declares the clock valid after advancing it by this much. */
@@ -88,8 +139,11 @@ export class ClockKeeper {
 
   toStore(): ClockReading | undefined {
     const report = this.report();
-    // A reading that was derived from the wall clock would make a wrong one permanent.
-    return this.#restart === undefined ? report : this.#restart.stored;
+    // A reading that was derived from the wall clock would make a wrong one permanent. So would
+    // one from a wall clock that has gone back: its correction would later count as downtime.
+    const keeps = this.#unix === undefined && (this.restarted || this.isBehind);
+    if (!keeps) this.#stored = report ?? this.#stored;
+    return this.#stored;
   }
 
   /** The present time according to this node alone. Undefined if it cannot tell. */
@@ -97,14 +151,18 @@ export class ClockKeeper {
     const { clock } = this.#host.options;
     const { epoch } = this.sync();
     if (this.#restart !== undefined) {
-      const { stored } = this.#restart;
+      const stored = this.#stored;
       const elapsedMs = Math.floor(clock.timeOfDayMs()) - (stored?.timeOfDayMs ?? 0);
       // A wall clock that has gone back is wrong, and would only hold up the correct ones.
       return stored === undefined || elapsedMs < 0 ? undefined : later(stored, elapsedMs);
     }
+    if (epoch === undefined) return undefined;
+    if (this.#unix !== undefined) {
+      const clockMs = Math.floor(this.#unix.read());
+      return { epoch, clockMs, timeOfDayMs: Math.max(0, this.#unix.originMs + clockMs) };
+    }
     const clockMs = Math.max(0, Math.floor(this.read()) - RESOLUTION_MS);
-    const timeOfDayMs = Math.max(0, Math.floor(clock.timeOfDayMs()));
-    return epoch === undefined ? undefined : { epoch, clockMs, timeOfDayMs };
+    return { epoch, clockMs, timeOfDayMs: Math.max(0, Math.floor(clock.timeOfDayMs())) };
   }
 
   /**

@@ -9,13 +9,14 @@ interface OfEpoch {
 }
 
 export interface ClockHost {
-  readonly options: Pick<GroupOptions, "clock" | "logger" | "builds">;
+  readonly options: Pick<GroupOptions, "clock" | "logger" | "builds" | "unixClock">;
   readonly record: GroupRecord;
   readonly replica: Replica;
+  readonly roster: { readonly members: readonly unknown[] };
   readonly empty: boolean;
   readonly rolledBack: boolean;
   /** Set while this node is the leader. */
-  readonly leader: OfEpoch | undefined;
+  readonly leader: (OfEpoch & { tick(): void }) | undefined;
   /** `leadership` is set while this node follows a leader. */
   readonly follower: { readonly leadership: OfEpoch | undefined };
 }

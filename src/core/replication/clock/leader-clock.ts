@@ -13,6 +13,7 @@ import { assertRule } from "../assert-rule.ts";
 import type { ClockKeeper } from "./clock-keeper.ts";
 import type { ClockHost } from "./host.ts";
 import { agreedTime, later, originOf } from "./reports.ts";
+import { STEP_MS_MIN, type UnixClock } from "./unix-clock.ts";
 
 /** How long a leader that accepts writes waits for a second report. Links reconnect within 2 s. */
 const WAIT_MS = 3_000;
@@ -26,8 +27,12 @@ interface Received {
 }
 
 export class LeaderClock implements Downtime {
-  totalMs = 0;
+  /** It stays set after it has ended, and then has the downtime up to that moment. */
+  fixedOrigin: UnixClock | undefined;
   readonly #host: Host;
+  #totalMs = 0;
+  /** `totalMs` at the start, or when the clock was last stored. */
+  #storedTotalMs = 0;
   /** The last report of each other node, by incarnation, so that no node counts twice. */
   readonly #others = new Map<string, Received>();
   #own: Received | undefined;
@@ -40,6 +45,17 @@ export class LeaderClock implements Downtime {
 
   constructor(host: Host) {
     this.#host = host;
+  }
+
+  get totalMs(): number {
+    return this.fixedOrigin?.downtimeMs ?? this.#totalMs;
+  }
+
+  /** Whether the clock has followed a step of the wall clock since it was last stored. */
+  get hasStepped(): boolean {
+    if (this.fixedOrigin === undefined) return false;
+    this.fixedOrigin.read();
+    return Math.abs(this.totalMs - this.#storedTotalMs) >= STEP_MS_MIN;
   }
 
   /** Keeps the report that a vote or a `state` message carries. */
@@ -63,16 +79,28 @@ export class LeaderClock implements Downtime {
   /** Makes this node's clock the group clock. Returns whether it must be stored right away. */
   start(members: number): boolean {
     const { clock } = this.#host;
+    const { logger } = this.#host.options;
     const metadata = clock.sync(1);
     this.#members = members;
-    this.totalMs = metadata.downtimeMs;
-    const hasRun = !clock.restarted && this.#own?.report.epoch === metadata.epoch;
+    this.#totalMs = metadata.downtimeMs;
+    this.fixedOrigin = clock.unix;
+    this.#storedTotalMs = this.totalMs;
+    const mayLackDowntime = clock.restarted || this.fixedOrigin !== undefined;
+    const hasRun = !mayLackDowntime && this.#own?.report.epoch === metadata.epoch;
     if (hasRun || metadata.epoch === undefined || !this.#host.replica.hasExpiringKeys) {
       clock.confirm(0);
       return false;
     }
+    if (this.fixedOrigin?.isInForce) {
+      const downtimeMs = Math.max(0, Math.floor(this.totalMs - metadata.downtimeMs));
+      logger.info("clock.advanced", { downtimeMs, reports: 1, largestMs: downtimeMs });
+      return true;
+    }
     this.#inherited = metadata;
-    return this.#decide();
+    if (this.fixedOrigin === undefined && this.#decide()) return true;
+    // No other report can arrive.
+    if (members <= 1) this.#giveUp();
+    return false;
   }
 
   /**
@@ -102,9 +130,13 @@ export class LeaderClock implements Downtime {
     const { clock } = host.options;
     if (this.#inherited !== undefined) this.#giveUp();
     this.#fixed = true;
+    this.#storedTotalMs = this.totalMs;
+    const epoch = host.leader?.epoch;
+    // A late wall clock would give an origin that caps no report.
+    if (host.clock.isBehind) return { epoch };
     const times = this.#reports(this.#others.values()).map(({ timeOfDayMs }) => timeOfDayMs);
     const now = { clockMs: host.clock.read(), members: this.#members };
-    return { epoch: host.leader?.epoch, originMs: originOf([clock.timeOfDayMs(), ...times], now) };
+    return { epoch, originMs: originOf([clock.timeOfDayMs(), ...times], now) };
   }
 
   /** Advances the clock and returns true if there are enough reports. */
@@ -119,7 +151,7 @@ export class LeaderClock implements Downtime {
     const downtimeMs = Math.max(0, Math.floor(agreedMs - clockMs));
     const largestMs = Math.round(maxOf(reports.map((report) => report.clockMs)) - clockMs);
     this.#inherited = undefined;
-    this.totalMs += downtimeMs;
+    this.#totalMs += downtimeMs;
     clock.confirm(downtimeMs);
     options.logger.info("clock.advanced", { downtimeMs, reports: reports.length, largestMs });
     return true;

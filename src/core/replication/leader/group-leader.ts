@@ -274,6 +274,7 @@ export class GroupLeader {
   tick(): void {
     this.#joining.resend();
     this.#proposer.memory.review();
+    this.storeClockStep();
     if (!this.#options.leaderClock.waits(this.refusal === undefined)) {
       this.engine.tick();
     }
@@ -283,6 +284,12 @@ export class GroupLeader {
     if (!this.#sender.quiet) {
       this.#sender.requestHeartbeat();
     }
+  }
+
+  /** After a step back that is not stored, release 0.9 would resume ahead of the wall clock. */
+  storeClockStep(): void {
+    if (!this.#options.leaderClock.hasStepped) return;
+    if (this.refusal === undefined && !this.replica.isLoading) this.engine.storeClock();
   }
 
   /** Rejects new writes for a while, and calls back when the pending ones commit or time out. */

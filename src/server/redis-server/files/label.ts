@@ -21,3 +21,9 @@ export function labelIn(head: Buffer): Label | undefined {
   const [, run, sequence, unixMs] = LABEL.exec(head.toString("latin1")) ?? [];
   return run ? { run, sequence: Number(sequence), unixMs: Number(unixMs) } : undefined;
 }
+
+/** The wall clock may have gone back, so it only orders the saves of different runs. */
+export function isEarlier(label: Label, other: Label | undefined): boolean {
+  if (other === undefined) return false;
+  return label.run === other.run ? label.sequence < other.sequence : label.unixMs < other.unixMs;
+}

@@ -4,7 +4,7 @@ import { basename, dirname, join, relative } from "node:path";
 import { maxOf } from "#base/arrays.ts";
 import { unlessAborted } from "#base/clock.ts";
 import type { Logger } from "#base/logging/log.ts";
-import { clockOriginOf } from "#core/engine/wall-clock.ts";
+import { savedOriginOf } from "#core/engine/wall-clock.ts";
 import { formatManifest } from "../../redis-aof/manifest.ts";
 import { Snapshot } from "../../redis-files/snapshot.ts";
 import { KEPT_SHARE } from "../../serving/rdb/encode-snapshot.ts";
@@ -41,7 +41,7 @@ interface Target {
 export async function save(parts: SaveParts): Promise<number> {
   const { files, ledger, leader, formats, signal } = parts;
   signal.throwIfAborted();
-  const originMs = clockOriginOf(leader);
+  const originMs = savedOriginOf(leader);
   using snapshot = new Snapshot(leader.replica, originMs);
   snapshot.holdReclaimingAbove(KEPT_SHARE.hurrying * parts.node.memory.limitBytes);
   // A stop drops the uncommitted writes of expiry and other background work. If the label counted

@@ -7,7 +7,7 @@ import { CommandError, EXIT, UsageError } from "#base/exit-code.ts";
 import type { Logger } from "#base/logging/log.ts";
 import { catchStopSignals } from "#base/stop-signals.ts";
 import { type GroupChange, StorageError } from "#core/contracts/interfaces/storage.ts";
-import { clockOriginOf, inheritClockOrigin } from "#core/engine/wall-clock.ts";
+import { savedOriginOf } from "#core/engine/wall-clock.ts";
 import { loadAtOnce } from "#core/replication/holding.ts";
 import { overdraftOf } from "#core/replication/resources/memory.ts";
 import type { DeferredSyncs } from "#core/storage/deferral.ts";
@@ -146,6 +146,10 @@ class NodeWithFiles implements Extension {
     return isSaved ? undefined : "kvnode was stopped during its start; start and stop it again.";
   }
 
+  get unixClock() {
+    return { savedOriginMs: this.#parts.start.ledger.contents.originMs };
+  }
+
   readonly origin = () => this.#parts.start.ledger.contents;
   readonly wrote: Extension["wrote"] = (...request) => this.#saves?.wrote(...request);
   readonly redis = {
@@ -192,10 +196,9 @@ class NodeWithFiles implements Extension {
         const isOwn = source !== undefined && survey.facts[source.format].state === "own";
         const loading = { ...shared, staging: this.#staging, isOwn };
         const origin = source && (await load({ ...loading, found: source }));
-        ledger.contents = { ...ledger.contents, ...origin, originMs: clockOriginOf(leader) };
+        ledger.contents = { ...ledger.contents, ...origin, originMs: savedOriginOf(leader) };
         await completeLoad(start, logger);
       } else {
-        inheritClockOrigin(leader, ledger.contents.originMs ?? 0);
         await completeKeep(start, logger);
       }
       const isWatched = await watchAppendOnly(start);

@@ -10,6 +10,7 @@ import { MARKS } from "../../serving/marks.ts";
 import { type FileSettings, persists } from "../file-settings.ts";
 import type { Facts, FileState } from "./decide.ts";
 import { type Format, type Found, find, formatOf, locate } from "./found.ts";
+import { isEarlier } from "./label.ts";
 import type { Ledger } from "./ledger.ts";
 
 export const KEEP_PREFIX = "kvnode.keep-";
@@ -53,7 +54,7 @@ export async function takeSurvey(files: FileSettings, ledger: Ledger, failure?: 
     rdb: factsOf("rdb"),
     aof: factsOf("aof"),
     isMarked: aof?.tail?.isMarked ?? false,
-    isRdbLatest: rdb?.label !== undefined && rdb.label.unixMs >= (aof?.label?.unixMs ?? 0),
+    isRdbLatest: rdb?.label !== undefined && !isEarlier(rdb.label, aof?.label),
   };
   const wasRunning = [`${database}-wal`, ...logPathsOf(database)].some(existsSync);
   return { ...parts, wasRunning, problem: failure?.problem ?? outdated, facts } satisfies Survey;

@@ -3,7 +3,7 @@ import { poll } from "#base/clock.ts";
 import { KvError, refusal } from "#base/errors.ts";
 import { invariant } from "#base/invariant.ts";
 import type { Proposer } from "#core/contracts/interfaces/proposer.ts";
-import { clockOriginOf } from "#core/engine/wall-clock.ts";
+import { savedOriginOf } from "#core/engine/wall-clock.ts";
 import { LIBRARY_PREFIX } from "#core/entries/keys/internal-keys.ts";
 import { Replica } from "#core/entries/replica.ts";
 import type { RdbAnswer, RdbScope } from "../../redis/session/rdb-source.ts";
@@ -84,7 +84,7 @@ export class Download {
   async #encode(scope: RdbScope): Promise<void> {
     const { leader } = this;
     const replica = scope === "libraries" ? librariesOf(leader.replica) : leader.replica;
-    using snapshot = new Snapshot(replica, clockOriginOf(leader));
+    using snapshot = new Snapshot(replica, savedOriginOf(leader));
     this.#snapshot = snapshot;
     const format = formatFor(replica, this.#parts.origin?.());
     await this.#untilCommitted(leader.replica.newest);
