@@ -108,6 +108,7 @@ export const LISTED = {
     "process/members/identity.test.ts",
     "process/members/killed-leaders.test.ts",
     "process/partitioned-cli.test.ts",
+    "process/power-cuts/",
     "process/prove.test.ts",
     "process/torture/network/torture.test.ts",
     "process/torture/partitioned/network/torture.test.ts",
