@@ -164,6 +164,7 @@ export const EXTENDED = [
   "test/redis/files/appendfsync.test.ts",
   "test/redis/files/clocks.test.ts",
   "test/redis/files/faults.test.ts",
+  "test/redis/files/full-disk.test.ts",
   "test/redis/files/load-limits.test.ts",
   "test/redis/files/operations/operations.test.ts",
   "test/redis/files/remote-backup.test.ts",

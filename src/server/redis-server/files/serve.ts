@@ -19,6 +19,7 @@ import type { Extension, ExtensionParts } from "../../serving/extension.ts";
 import { followDataLimit } from "../../serving/garbage.ts";
 import { serveGroupNode } from "../../serving/group-node.ts";
 import type { ServeInput } from "../../serving/process.ts";
+import { failStartup } from "../../serving/start-failure.ts";
 import type { Translation } from "../config/translate.ts";
 import { type FileSettings, persists } from "../file-settings.ts";
 import { failedLoad } from "./choices.ts";
@@ -52,7 +53,8 @@ export async function serveWithFiles(
 ): Promise<void> {
   const { configured, logger } = input;
   const refuse = (error: unknown): never => {
-    throw error instanceof CommandError ? error : new UsageError(explain(error, files));
+    if (error instanceof CommandError) throw error;
+    throw new CommandError(explain(error, files), EXIT.usage, { cause: error });
   };
   using stack = new DisposableStack();
   // A signal during the recovery takes effect once the node starts.
@@ -235,12 +237,14 @@ function evictExcess({ node: { memory, group } }: ExtensionParts): void {
 }
 
 async function leaderOf({ node }: ExtensionParts) {
-  const { group } = node;
+  const { group, journal } = node;
   const members = () =>
     group.record.admittedTo ?? group.roster.members.map(({ address }) => address);
   const isMember = () => members().length > 1;
-  await poll(node.clock, () => isMember() || group.leader !== undefined, { everyMs: 1 });
-  if (group.leader !== undefined && !isMember()) return group.leader.proposer;
+  const isDecided = () => isMember() || (group.leader ?? journal.failure) !== undefined;
+  await poll(node.clock, isDecided, { everyMs: 1 });
+  // An election needs a commit, so the node would keep loading for as long as the disk fails.
+  if (!isMember()) return group.leader?.proposer ?? failStartup(journal.failure);
   throw new UsageError(
     `This node is a member of a group; set KVNODE_MEMBERS to ${members().join()}.`,
   );
