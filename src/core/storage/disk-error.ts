@@ -105,7 +105,7 @@ function systemMessageOf(error: unknown, path: string): string | undefined {
   const { code, syscall } = (error ?? {}) as { code?: unknown; syscall?: unknown };
   if (typeof code !== "string" || typeof syscall !== "string") return undefined;
   if (code === "ENOSPC" && syscall !== "write" && lacksInodes(dirname(path))) {
-    return `The disk that holds ${path} is full (${code}): it has no free inodes; remove some files.`;
+    return `The disk that holds ${path} is full: it has no free inodes; remove some files.`;
   }
   if (isNoSpace(code)) return `The disk that holds ${path} is full (${code}); free some space.`;
   const advice = adviceFor(code, dirname(path)) ?? "check its health and quotas";

@@ -429,7 +429,8 @@ export class LoggedCommits {
    * Begins to checkpoint the whole log. The result does the rest, within a synced transaction.
    *
    * One transaction is fastest, but its WAL may grow as large as the database. So without room for
-   * that, and after any failure, the rows are written in steps. Only a durable log can complete them.
+   * that, and after any failure, the rows are written in steps, which only a durable log can
+   * complete.
    */
   #beginFullCheckpoint(droppedSides: readonly number[] = []): () => void {
     const [log, tables] = [this.#log, this.#tables];

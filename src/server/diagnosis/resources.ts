@@ -82,8 +82,8 @@ function warningsOf(resources: NodeResources): string[] {
   return [
     memory !== undefined && isHigh(memory) && memoryWarning(memory),
     isDiskHigh(resources) &&
-      `The data takes over ${100 * DISK_HIGH}% of the disk space that it can use; at 100%, writes ` +
-        "that add data are refused. Delete keys, or give the disk more space.",
+      `The data takes over ${100 * DISK_HIGH}% of the disk space that it can use; at 100%, ` +
+        "writes that add data are refused. Delete keys, or give the disk more space.",
     hasManyTombstones(resources) &&
       `Tombstones take over a tenth of ${named("MAX_MEMORY")}. Start the nodes that are down, or ` +
         `lower ${named("TOMBSTONE_MAX_BYTES")}.`,

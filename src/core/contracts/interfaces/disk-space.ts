@@ -72,7 +72,7 @@ export function costOf(entries: number, bytes: number): DiskCost {
   return { logBytes, rowBytes: Math.min(ROW_SPACE * logBytes, logBytes + PAGE_BYTES * entries) };
 }
 
-/** The space that is left after these writes, beside this share of the reserve. It may be negative. */
+/** The space left after these writes, beside this share of the reserve. It may be negative. */
 export function roomAfter(use: DiskUse, { logBytes, rowBytes }: DiskCost, share: number): number {
   const owedBytes = use.owedBytes + rowBytes;
   const reserveBytes = reserveFor(use.dataBytes + owedBytes);

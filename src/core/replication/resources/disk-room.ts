@@ -113,8 +113,8 @@ export class DiskRoom implements DiskPressure, Participant {
     this.#refusedWrites += 1;
     return refusal(
       "out_of_memory",
-      `The disk of the node ${nodeId} is nearly full, and lacks ${size(neededDiskBytes)} for this ` +
-        `write; delete keys, or give the disk more space.`,
+      `The disk of the node ${nodeId} is nearly full, and lacks ${size(neededDiskBytes)} for ` +
+        "this write; delete keys, or give the disk more space.",
       { node: nodeId, neededDiskBytes },
     );
   }

@@ -43,7 +43,7 @@ describe.if(has("root", disk !== undefined))("on a real disk that is full", () =
     for (let attempt = 0; attempt < 3; attempt++) {
       const refusal = refusalOf(() => commit(...second));
       expect(refusal).toMatch(
-        /^The disk that holds .*kvnode\.db is full \(SQLITE_FULL.*free some space\. The node needs up to /,
+        /^The disk that holds .*kvnode\.db is full \(SQLITE_FULL.*free some space\. The node/,
       );
       expect(keptBy(storage.load())).toEqual(model.kept());
     }

@@ -285,6 +285,16 @@ describe("a write that has to wait for reclaiming", () => {
     await ask("SET", "page0", LARGE);
   });
 
+  test("gets the error of a full disk, although a single node has no deadline", async () => {
+    const storages = newStorages();
+    const options = { ...SINGLE, createStorage: storages.create };
+    const { group, send, waiting } = await startWaiting(options);
+    storages.fail("leader");
+    send("DEL", "page1").catch(() => {});
+    const error = await kvErrorOf(() => group.outcome(waiting));
+    expect(error).toMatchObject({ code: "storage_failed", outcome: "refused" });
+  });
+
   test("waits for a save that holds up reclaiming, and the save keeps its members", async () => {
     const { group, ask, send, pause, fill, fillHash } = await startGroup({}, SINGLE);
     await fillHash();

@@ -1,0 +1,78 @@
+/** Writes to a node whose volume reports little room, in virtual time. */
+import { expect, test } from "bun:test";
+import { type DiskUse, reserveFor } from "#core/contracts/interfaces/disk-space.ts";
+import { createMemoryStorage } from "#core/storage/memory.ts";
+import { kvErrorOf } from "../../../../support/checks/kv-error.ts";
+import { MemoryCluster } from "../../../../support/in-process/memory-cluster.ts";
+
+const MIB = 1024 ** 2;
+const DATA_BYTES = 64 * MIB;
+const RESERVE_BYTES = reserveFor(DATA_BYTES);
+const VALUE = JSON.stringify("v".repeat(10_000));
+
+async function startWith(reading: Partial<DiskUse>) {
+  const empty = { freeBytes: 0, logFileBytes: 0, freePageBytes: 0, owedBytes: 0 };
+  const disk = { use: { ...empty, dataBytes: DATA_BYTES, ...reading }, readings: 0, passes: 0 };
+  const space = {
+    measure() {
+      disk.readings += 1;
+      return disk.use;
+    },
+    *settling() {
+      yield undefined;
+      disk.passes += 1;
+      disk.use = { ...disk.use, owedBytes: 0 };
+    },
+  };
+  const createStorage = () => Object.assign(createMemoryStorage(), { space });
+  const group = new MemoryCluster({ followers: 0, writeQuorum: 0, createStorage });
+  await group.start();
+  const write = (key: string) => group.outcome(group.write(key, VALUE));
+  const refusal = (key: string) => group.outcome(kvErrorOf(() => group.write(key, VALUE)));
+  return { group, disk, write, refusal, status: () => group.leader.service.status().diskRoom };
+}
+
+test("writes do not ask the system while there is room", async () => {
+  const { disk, write } = await startWith({ freeBytes: 1_024 * MIB });
+  const before = disk.readings;
+  for (let at = 0; at < 100; at++) await write(`key${at}`);
+  expect(disk.readings - before).toBeLessThan(3);
+});
+
+test("a full node settles its disk once, and then refuses at once", async () => {
+  const { group, disk, refusal, status } = await startWith({ freeBytes: RESERVE_BYTES });
+  for (const key of ["a", "b", "c"]) {
+    expect(await refusal(key)).toMatchObject({
+      code: "out_of_memory",
+      outcome: "refused",
+      details: { neededDiskBytes: expect.any(Number) },
+    });
+  }
+  expect(disk.passes).toBe(1);
+  expect(status()).toMatchObject({ roomBytes: 0, refusedWrites: 3 });
+  expect(group.leader.service.readiness()).toEqual({ ready: true });
+});
+
+test("a write waits for a checkpoint that shows that it fits", async () => {
+  const { disk, write } = await startWith({ freeBytes: RESERVE_BYTES + MIB, owedBytes: 2 * MIB });
+  await write("key");
+  expect(disk.passes).toBe(1);
+});
+
+test("free pages are room for rows, but not for logs", async () => {
+  const freePageBytes = 100 * MIB;
+  const roomy = await startWith({ freeBytes: 0.6 * RESERVE_BYTES, freePageBytes });
+  await roomy.write("key");
+  expect(roomy.status()?.roomBytes).toBeGreaterThan(2 * RESERVE_BYTES);
+  const short = await startWith({ freeBytes: 0.4 * RESERVE_BYTES, freePageBytes });
+  expect(await short.refusal("key")).toMatchObject({ code: "out_of_memory" });
+});
+
+test.each([
+  ["no free space", 0, 0],
+  ["no size", Number.POSITIVE_INFINITY, undefined],
+])("on a volume that reports %s, the commit decides", async (_, freeBytes, roomBytes) => {
+  const { write, status } = await startWith({ freeBytes });
+  await write("key");
+  expect(status()?.roomBytes).toBe(roomBytes as number);
+});
