@@ -84,9 +84,9 @@ describe.if(hasPrivateVolumes())("on a small volume", () => {
     await node.ask(`DEL ${Array.from({ length: 56 }, (_, at) => `page:${at}`).join(" ")}`);
     expect(await node.ask("SAVE")).toBe("OK");
     // Even within the reserve, a flush must replace the file.
-    volume.fill(MIB);
+    volume.fill(2 * MIB);
     expect(await node.ask("FLUSHALL")).toBe("OK");
-    expect(readRdbFile(dumpOn(volume)).records).toEqual([]);
+    expect(readRdbFile(dumpOn(volume)).records.length).toBe(0);
   });
 
   test.if(LONG_SUITE)(
