@@ -115,7 +115,7 @@ describe.if(hasPrivateVolumes())("on a small volume", () => {
       await using redis = await start(directory, flags, {
         program: REFERENCES["Redis 7.4"].program,
       });
-      await runCommands(redis.port, commandsFor(shape, shape === "counters" ? 3 * MIB : 8 * MIB));
+      await runCommands(redis.port, commandsFor(shape, 4 * MIB));
       const from = `redis://${HOST}:${redis.port}`;
       const { stdout } = await runKvnode(["import", "--dry-run", "--json", "--from", from]);
       const { neededDisk, neededMaxmemory } = JSON.parse(stdout);
