@@ -74,8 +74,8 @@ async function copyTo(folder: string, { directory }: FileSettings, all: readonly
     await disk.remove(draft).catch(() => {});
     if (!isDiskFull(error)) throw error;
     throw new CommandError(
-      `kvnode can't keep a copy of Redis's files in ${directory}, because the disk is full or out ` +
-        `of inodes; the copy needs ${roundBytes(bytesOf(all))} besides kvnode's own files.`,
+      `kvnode can't keep a copy of Redis's files in ${directory}, because the disk is full or ` +
+        `out of inodes; the copy needs ${roundBytes(bytesOf(all))} besides kvnode's own files.`,
       EXIT.temporary,
     );
   }

@@ -72,8 +72,8 @@ export class LoadRoom {
         ? `has only ${roundBytes(this.#freeBytes)}; enlarge the volume, or free some space`
         : "has filled up during the load; check its quota, its inodes and what else writes to it";
     throw new CommandError(
-      `${found.path} can't be loaded: kvnode needs ${roundBytes(neededBytes)} of free space for its ` +
-        "own files, a copy of Redis's files and one save, but the disk that holds " +
+      `${found.path} can't be loaded: kvnode needs ${roundBytes(neededBytes)} of free space ` +
+        "for its own files, a copy of Redis's files and one save, but the disk that holds " +
         `${files.directory} ${cause}. Redis's files are unchanged.`,
       EXIT.temporary,
     );
