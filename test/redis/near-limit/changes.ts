@@ -6,6 +6,7 @@ import {
   bytesOf,
   COLLECTIONS,
   drawSeries,
+  type Expiry,
   entriesOf,
   keyOf,
   keysOf,
@@ -27,8 +28,6 @@ export interface Change {
 /** Records the change in the keyspace, and returns it. Returns nothing if it is impossible now. */
 type Draw = (keyspace: Keyspace, random: Random) => Change | undefined;
 
-/** In the year 2100. */
-const FAR_MS = 4_102_444_800_000;
 /** Below what one request may write in a full node; see docs/reference/limits.md. */
 const ATOMIC_ENTRIES_MAX = 50_000;
 /** These keep a sequence quick. */
@@ -36,42 +35,56 @@ const RENAMED_KEYS_MAX = 2_000;
 const ADDED_MEMBERS_MAX = 5_000;
 
 export function describeSeries(series: Series): string {
-  const { database, name, keys, type, first, end, valueBytes, hasTtl } = series;
+  const { database, name, keys, type, first, end, valueBytes, expiry } = series;
   const size = type === "string" ? `${valueBytes} B` : `${end - first} × ${valueBytes} B`;
-  return `${name} in db ${database} (${keys} × ${type} of ${size}${hasTtl ? ", TTL" : ""})`;
+  const until = expiry ? `, until ${new Date(expiry.atMs).toISOString()}` : "";
+  return `${name} in db ${database} (${keys} × ${type} of ${size}${until})`;
 }
 
 function changeOf(verb: string, series: Series, commands: readonly Words[]): Change {
   return { text: `${verb} ${describeSeries(series)}`, database: series.database, commands };
 }
 
+function setOf(pair: Words, expiry: Expiry | undefined): Words {
+  if (expiry === undefined) return ["SET", ...pair];
+  const { atMs, ttlMs } = expiry;
+  return ["SET", ...pair, ...(ttlMs === undefined ? ["PXAT", `${atMs}`] : ["PX", `${ttlMs}`])];
+}
+
+function expireOf(key: string, { atMs, ttlMs }: Expiry): Words {
+  return ttlMs === undefined ? ["PEXPIREAT", key, `${atMs}`] : ["PEXPIRE", key, `${ttlMs}`];
+}
+
+/** The commands that create one key of the series. */
+export function creationOf(series: Series, index: number): Words[] {
+  const { type, first, end, expiry } = series;
+  const key = keyOf(series, index);
+  if (type === "string") {
+    return membersOf(series, index, index + 1).map(([, value]) => setOf([key, value], expiry));
+  }
+  const adds = COLLECTIONS[type].add(key, membersOf(series, first, end));
+  return expiry ? [...adds, expireOf(key, expiry)] : adds;
+}
+
 /** Writes the series over the old one, whose place it takes. */
 export function store(series: Series, old: Series | undefined, random: Random): Change {
-  const { type, hasTtl, generation } = series;
-  const expiry = `${FAR_MS + generation}`;
+  const { type, expiry } = series;
   // A string simply overwrites a key of any type.
   const doomed = (old ? keysOf(old) : []).slice(type === "string" ? series.keys : 0);
   const deletes = split(["DEL"], doomed, (key) => [key]);
   const verb = old ? `replace ${describeSeries(old)} with` : "fill";
-  if (type === "string") {
+  if (type === "string" && !expiry && !(series.keys < 5_000 && chance(random, 1 / 2))) {
     const pairs = membersOf(series, 0, series.keys).map(([at, it]) => [keyOf(series, at), it]);
-    const sets =
-      hasTtl || (series.keys < 5_000 && chance(random, 1 / 2))
-        ? pairs.map((pair) => ["SET", ...pair, ...(hasTtl ? ["PXAT", expiry] : [])])
-        : split(["MSET"], pairs, (pair) => pair);
-    return changeOf(verb, series, [...deletes, ...sets]);
+    return changeOf(verb, series, [...deletes, ...split(["MSET"], pairs, (pair) => pair)]);
   }
-  const members = membersOf(series, 0, series.end);
-  const adds = keysOf(series).flatMap((key) => [
-    ...COLLECTIONS[type].add(key, members),
-    ...(hasTtl ? [["PEXPIREAT", key, expiry]] : []),
-  ]);
-  return changeOf(verb, series, [...deletes, ...adds]);
+  const creations = keysOf(series).flatMap((_, index) => creationOf(series, index));
+  return changeOf(verb, series, [...deletes, ...creations]);
 }
 
 export function drawPlace(keyspace: Keyspace, random: Random) {
   const place = { database: pick(random, DATABASES), name: pick(random, NAMES) };
-  return { ...place, generation: keyspace.nextGeneration(), hasTtl: chance(random, 1 / 3) };
+  const generation = keyspace.nextGeneration();
+  return { ...place, generation, expiry: keyspace.drawExpiry(generation, random) };
 }
 
 /** Larger series are likelier, because they leave more to reclaim. */
@@ -102,7 +115,8 @@ export function remove(series: Series, keyspace: Keyspace, random: Random): Chan
 
 /** Without a database, it flushes all. */
 export function flush(database: number | undefined, keyspace: Keyspace, random: Random): Change {
-  const flushed = keyspace.live.filter((it) => database === undefined || it.database === database);
+  const all = [...keyspace.live, ...keyspace.doubtful];
+  const flushed = all.filter((it) => database === undefined || it.database === database);
   const keys = flushed.reduce((sum, series) => sum + series.keys, 0);
   const name = database === undefined ? "FLUSHALL" : "FLUSHDB";
   const words = [name, ...pick(random, [[], [], ["ASYNC"], ["SYNC"]])];

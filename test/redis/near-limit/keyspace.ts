@@ -1,8 +1,8 @@
 /** What a sequence has stored. It decides what still fits, and which keys are worth reading. */
 import { type Random, randomBelow } from "#base/random.ts";
 import { chance, pick } from "../../simulation/draw.ts";
-import { bytesOf, keyOf, type Room, type Series } from "./series.ts";
-import type { Setup } from "./setup.ts";
+import { bytesOf, type Expiry, keyOf, type Room, type Series } from "./series.ts";
+import { DAY_MS, HOUR_MS, type Setup, START_MS } from "./setup.ts";
 
 export const DATABASES = [0, 1, 9];
 /** They are few, so that new keys often have the names of deleted ones. */
@@ -16,6 +16,9 @@ const RECENT = 6;
 const FEW_ENTRIES = 700;
 /** What the shortest string takes. */
 const ENTRY_BYTES_MIN = 90;
+/** In the year 2100. Keys expire then if the clock never moves. */
+const FAR_MS = 4_102_444_800_000;
+const TTLS_MS = [HOUR_MS, HOUR_MS, 7 * DAY_MS, 7 * DAY_MS, 90 * DAY_MS, 60_000 * DAY_MS];
 
 /** A key that exists, or that did. */
 export interface Probe {
@@ -26,9 +29,12 @@ export interface Probe {
 export class Keyspace {
   readonly #setup: Setup;
   #live: Series[] = [];
+  #doubtful: Series[] = [];
   readonly #changed: Series[] = [];
   #manyLeft: number;
   #generation = 10;
+  /** The time from which new TTLs count. */
+  nowMs = START_MS;
 
   constructor(setup: Setup) {
     this.#setup = setup;
@@ -37,6 +43,11 @@ export class Keyspace {
 
   get live(): readonly Series[] {
     return this.#live;
+  }
+
+  /** Both servers have the same keys of these series, but the seed does not decide which. */
+  get doubtful(): readonly Series[] {
+    return this.#doubtful;
   }
 
   get bytes(): number {
@@ -58,6 +69,16 @@ export class Keyspace {
     }
     const reaches = pick(random, ["bytes", "bytes", "either"] as const);
     return { bytes, stringShare, entries: FEW_ENTRIES, reaches };
+  }
+
+  drawExpiry(generation: number, random: Random): Expiry | undefined {
+    const { hasClock, isGroup } = this.#setup;
+    if (!chance(random, hasClock ? 2 / 3 : 1 / 3)) return undefined;
+    if (!hasClock) return { atMs: FAR_MS + generation };
+    const ttlMs = pick(random, TTLS_MS) + generation;
+    const atMs = this.nowMs + ttlMs;
+    // A group's wall clock differs from Redis's, so a Unix time would mean another TTL.
+    return isGroup || chance(random, 1 / 3) ? { atMs, ttlMs } : { atMs };
   }
 
   /** The series that have changed last, whether or not they still exist. */
@@ -83,7 +104,13 @@ export class Keyspace {
 
   remove(series: Series): void {
     this.#live = this.#live.filter((other) => other !== series);
+    this.#doubtful = this.#doubtful.filter((other) => other !== series);
     this.#changed.push(series);
+  }
+
+  doubt(series: Series): void {
+    this.remove(series);
+    this.#doubtful.push(series);
   }
 
   /** The first key, the last one and another of each live or recent series. */

@@ -1,8 +1,10 @@
 /**
- * Redis is the oracle for an application whose data comes and goes near the memory limit. SEEDS
- * chooses the sequences, as in `SEEDS=7,100-299`. See docs/develop/tests.md.
+ * Redis is the oracle for an application whose data comes and goes near the memory limit, while
+ * clocks move and volumes fill. SEEDS chooses the sequences, as in `SEEDS=7,300-499`.
  */
 import { expect, test } from "bun:test";
+import { hasMovableClock } from "../../support/faults/movable-clock.ts";
+import { hasPrivateVolumes } from "../../support/faults/private-volume.ts";
 import { KVNODE_COMMAND } from "../../support/processes/kvnode-process.ts";
 import { hasReference } from "../../support/processes/references.ts";
 import { hasLinux } from "../../support/runner/needs.ts";
@@ -12,6 +14,7 @@ import { useFleets } from "../../upgrade/deployments.ts";
 import { commandOf, useReleases } from "../../upgrade/releases.ts";
 import { times } from "../wire.ts";
 import { play } from "./play.ts";
+import { FIRST_MIXED_SEED } from "./setup.ts";
 
 useFleets();
 
@@ -24,10 +27,15 @@ function seedsIn(list: string): number[] {
   });
 }
 
-/** Each push runs one seed for each of FAULTS_OF_0_9, and one of a group. */
-const DEFAULT_SEEDS = byTier({ all: "37,52,116,231", long: `${SEED}-${SEED + 99}` });
-const SEEDS = seedsIn(process.env.SEEDS ?? DEFAULT_SEEDS);
+/** Each push runs five seeds of FAULTS_OF_0_9, and one of a group. */
+const DEFAULT_SEEDS = byTier({
+  all: "37,52,116,231,452,1007",
+  long: `${SEED}-${SEED + 24},${FIRST_MIXED_SEED + SEED}-${FIRST_MIXED_SEED + SEED + 74}`,
+});
 const canRun = hasReference() && hasLinux("/proc");
+const canMix = canRun && hasMovableClock() && hasPrivateVolumes();
+const canPlay = (seed: number) => seed < FIRST_MIXED_SEED || canMix;
+const SEEDS = seedsIn(process.env.SEEDS ?? DEFAULT_SEEDS).filter(canPlay);
 
 test.if(canRun).each(SEEDS)(
   "data that fits is neither evicted nor refused, and reads as in Redis (seed %d)",
@@ -42,12 +50,18 @@ test.if(canRun).each(SEEDS)(
   },
 );
 
-/** Each fault needs a client that outruns the node's background work, so it has several seeds. */
+/** Most faults depend on the timing of the node's background work, so each has several seeds. */
 const FAULTS_OF_0_9 = [
   { fault: "evicts live keys", error: /has evicted \d+ keys/, seeds: [37, 101, 115, 23] },
   { fault: "refuses writes that fit", error: /kvnode replies "-OOM/, seeds: [52, 260, 284, 292] },
   { fault: "shows flushed values", error: /but absent in Redis/, seeds: [116, 80] },
-];
+  { fault: "mistrusts a late clock at a start", error: /may have expired/, seeds: [6956, 4013] },
+  { fault: "deletes keys after a late clock", error: /is gone, but has not/, seeds: [7061, 3484] },
+  { fault: "ignores a corrected clock", error: /still exists, but has/, seeds: [1007, 547] },
+  { fault: "fills its volume for good", error: /a delete on a volume/, seeds: [452, 586] },
+  { fault: "refuses reads on a full volume", error: /a read on a .*TRYAGAIN/, seeds: [395, 397] },
+  { fault: "exits with 2 on a full volume", error: /volume exits with 2/, seeds: [542, 941] },
+].filter(({ seeds }) => seeds.every(canPlay));
 
 test.if(LONG_SUITE && canRun && useReleases(["0.9"])).each(FAULTS_OF_0_9)(
   "a sequence finds that release 0.9 $fault",

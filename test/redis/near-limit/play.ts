@@ -1,19 +1,21 @@
 /** Runs one seed's steps. The seed alone decides them, whatever the servers reply. */
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
-import { READERS } from "./readers.ts";
+import { CLOCK_STEPS } from "./clock-steps.ts";
 import { Sequence } from "./sequence.ts";
 import { Servers } from "./servers.ts";
 import { describeSetup, setupOf } from "./setup.ts";
-import { STEPS } from "./steps.ts";
+import { compareAll, MEMORY_STEPS } from "./steps.ts";
+import { VOLUME_STEPS } from "./volume-steps.ts";
 
-const STEPS_SHOWN = 15;
+const STEPS = { ...MEMORY_STEPS, ...CLOCK_STEPS, ...VOLUME_STEPS };
+const STEPS_SHOWN = 25;
 
 /** Resolves to nothing if all checks hold, and otherwise to the first error and its history. */
 export async function play(seed: number, command: readonly string[]) {
   const random = createSeededRandom(seed);
   const setup = setupOf(seed, random);
   await using servers = await Servers.start(setup, command);
-  const sequence = new Sequence({ setup, random, servers, command });
+  const sequence = new Sequence({ setup, random, servers });
   try {
     await run(sequence);
     return undefined;
@@ -22,21 +24,17 @@ export async function play(seed: number, command: readonly string[]) {
     const history = [describeSetup(setup), ...steps, ...servers.complaints()].join("\n");
     return { error: error as Error, history };
   } finally {
-    sequence.release("watcher");
-    sequence.release("stalled");
+    sequence.releaseAll();
   }
 }
 
 async function run(sequence: Sequence): Promise<void> {
-  const { servers, keyspace, command } = sequence;
+  const { servers } = sequence;
   for (let left = sequence.setup.steps; left > 0; left--) {
     const [, step] = sequence.draw(STEPS, ({ isPossible }) => isPossible?.(sequence) ?? true);
     await step.run(sequence);
     await servers.checkMemory();
   }
-  sequence.note("compare all data");
-  sequence.release("stalled");
-  const reading = { servers, keyspace, command, node: servers.nodes[0]!, database: 0, probes: [] };
-  await READERS["redis-cli --rdb"]!.read(reading);
+  await compareAll(sequence);
   await servers.checkMemory();
 }

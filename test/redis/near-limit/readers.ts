@@ -10,7 +10,7 @@ import { runKvnode } from "../../support/processes/kvnode-process.ts";
 import { REFERENCES } from "../../support/processes/references.ts";
 import { newDirectory } from "../../upgrade/deployments.ts";
 import type { Place } from "../../upgrade/fleet.ts";
-import { withErrors } from "../../upgrade/stages.ts";
+import { expectExpiryTimes } from "./expiries.ts";
 import { DATABASES, type Probe } from "./keyspace.ts";
 import { expectOutline, type Item, outlineAt, outlineOf } from "./outlines.ts";
 import type { Sequence } from "./sequence.ts";
@@ -19,7 +19,9 @@ import { type Servers, startRedis } from "./servers.ts";
 import { MIB } from "./setup.ts";
 import { itemsIn } from "./watcher.ts";
 
-export interface Reading extends Pick<Sequence, "servers" | "keyspace" | "command"> {
+type Compared = Pick<Sequence, "servers" | "keyspace">;
+
+export interface Reading extends Compared {
   readonly node: Place;
   /** Recently changed keys come first. */
   readonly probes: readonly Probe[];
@@ -27,13 +29,16 @@ export interface Reading extends Pick<Sequence, "servers" | "keyspace" | "comman
   readonly database: number;
 }
 
-interface Reader {
+export interface Reader {
   readonly weight: number;
   /** It reads the node's own replica. */
   readonly isLocal?: boolean;
   /** It needs one of the few slots for backups, which a stalled client may hold. */
   readonly isCopy?: boolean;
-  readonly needsSingleNode?: boolean;
+  /** It needs a single node, and room on its volume. */
+  readonly isSave?: boolean;
+  /** It shows only stored writes, so a node refuses it while its disk has failed. */
+  readonly needsDisk?: boolean;
   read(reading: Reading): Promise<void>;
 }
 
@@ -42,6 +47,8 @@ const DUMPED_BYTES_MAX = 7 * MIB;
 /** Each of these probes may wait for its timeout. */
 const WAITING_PROBES = 6;
 const PAGE = 1_000;
+/** It reads TTLs over HTTP. */
+const EXPORT = "an export";
 
 const PROBING_SCRIPT = `return {
   redis.call('TYPE', KEYS[1]), redis.call('EXISTS', ARGV[1]), redis.call('DBSIZE') }`;
@@ -83,13 +90,21 @@ async function askIn<T>(port: number, database: number, ...words: (string | numb
 export async function expectRdb(
   name: string,
   directory: string,
-  servers: Servers,
+  compared: Compared,
   digest?: unknown,
 ) {
-  await using loaded = await startRedis(directory);
+  const { servers } = compared;
+  await using loaded = await startRedis(directory, { clock: servers.clocks?.wall });
   rmSync(directory, { recursive: true });
   const actual = await loaded.ask("DEBUG DIGEST");
-  if (actual === (digest ?? (await servers.redis.ask("DEBUG DIGEST")))) return;
+  if (actual === digest) return;
+  if (digest === undefined && actual === (await servers.redis.ask("DEBUG DIGEST"))) {
+    return await expectExpiryTimes(compared, {
+      name,
+      port: loaded.port,
+      isConverted: name === EXPORT,
+    });
+  }
   for (const database of digest === undefined ? DATABASES : []) {
     const expected = await outlineAt(servers.redis.port, database);
     expectOutline(name, await outlineAt(loaded.port, database), expected);
@@ -97,18 +112,18 @@ export async function expectRdb(
   throw new Error(`${name} differs from Redis in its digest`);
 }
 
-export function copyOfSave({ env }: Place): string {
+export function copyOfSave(servers: Servers, node: Place): string {
   const directory = newDirectory();
-  copyFileSync(join(env.DATA_DIR!, "dump.rdb"), join(directory, "dump.rdb"));
+  copyFileSync(join(servers.directoryOf(node), "dump.rdb"), join(directory, "dump.rdb"));
   return directory;
 }
 
 /** Runs a program that writes an RDB file to the path after its arguments. */
-async function compareOutput(name: string, servers: Servers, command: readonly string[]) {
+async function compareOutput(name: string, compared: Compared, command: readonly string[]) {
   const directory = newDirectory();
   const { code, stderr } = await runKvnode([join(directory, "dump.rdb")], { command });
   expect(code, stderr).toBe(0);
-  await expectRdb(name, directory, servers);
+  await expectRdb(name, directory, compared);
 }
 
 /** See src/core/contracts/api/backup.ts. */
@@ -152,9 +167,8 @@ export const READERS: Record<string, Reader> = {
           .map((series) => keyOf(series, series.keys - 1));
       const { keys } = await dumpServer(node.redisPort, { all: true }, keysIn);
       const expected = await dumpServer(servers.redis.port, { all: true }, keysIn);
+      await expectExpiryTimes({ servers, keyspace }, { name: node.id, port: node.redisPort });
       for (const [name, key] of Object.entries(expected.keys)) {
-        const { expiresAtMs } = withErrors(key);
-        expect(keys[name]?.expiresAtMs, `the expiry time of ${name}`).toEqual(expiresAtMs);
         expect(Bun.deepEquals(keys[name]?.value, key.value), `${name} equals Redis's`).toBeTrue();
       }
     },
@@ -226,6 +240,7 @@ export const READERS: Record<string, Reader> = {
   "a new watch": {
     weight: 2,
     isLocal: true,
+    needsDisk: true,
     async read({ servers, node, database }) {
       const reader = new EventReader(`${node.url}/watch?db=${database}`);
       const events = await reader.upTo("caught-up").finally(() => reader.close());
@@ -233,34 +248,40 @@ export const READERS: Record<string, Reader> = {
       expectOutline("a new watch", outlineOf(puts), await outlineAt(servers.redis.port, database));
     },
   },
-  "a backup": { weight: 3, isCopy: true, read: (reading) => compareBackup("", reading) },
+  "a backup": {
+    weight: 3,
+    isCopy: true,
+    needsDisk: true,
+    read: (reading) => compareBackup("", reading),
+  },
   "a local backup": {
     weight: 1,
     isLocal: true,
     isCopy: true,
     read: (reading) => compareBackup("?level=local", reading),
   },
-  "an export": {
+  [EXPORT]: {
     weight: 1,
+    needsDisk: true,
     isCopy: true,
-    read: ({ servers, node, command }) =>
-      compareOutput("an export", servers, [...command, "export", "--node", node.url]),
+    read: (it) =>
+      compareOutput(EXPORT, it, [...it.servers.command, "export", "--node", it.node.url]),
   },
   "redis-cli --rdb": {
     weight: 1,
     isCopy: true,
-    read({ servers, node }) {
+    read(reading) {
       const cli = REFERENCES["Redis 7.4"].program.replace(/server$/, "cli");
-      const command = [cli, "-h", HOST, "-p", `${node.redisPort}`, "--rdb"];
-      return compareOutput("a download", servers, command);
+      const command = [cli, "-h", HOST, "-p", `${reading.node.redisPort}`, "--rdb"];
+      return compareOutput("a download", reading, command);
     },
   },
   SAVE: {
     weight: 2,
-    needsSingleNode: true,
-    async read({ servers, node }) {
+    isSave: true,
+    async read({ servers, keyspace, node }) {
       await runCommands(node.redisPort, [["SAVE"]]);
-      await expectRdb("a save", copyOfSave(node), servers);
+      await expectRdb("a save", copyOfSave(servers, node), { servers, keyspace });
     },
   },
 };

@@ -16,7 +16,14 @@ export interface Series {
   readonly valueBytes: number;
   /** Every value starts with it, so a value of an earlier series never passes for a current one. */
   readonly generation: number;
-  readonly hasTtl: boolean;
+  readonly expiry: Expiry | undefined;
+}
+
+export interface Expiry {
+  /** A Unix time on Redis's clock. */
+  readonly atMs: number;
+  /** If present, the commands give this instead. */
+  readonly ttlMs?: number;
 }
 
 /** Pairs of a member's number and its value. */
@@ -92,8 +99,8 @@ const PACKED = { members: 64, valueBytes: 16 };
 const CHUNKED_ABOVE = 16_384;
 
 /** The most that the series counts toward `maxmemory`. It never asks the node under test. */
-export function bytesOf({ type, keys, first, end, valueBytes, hasTtl }: Series): number {
-  const keyBytes = COST.key + (hasTtl ? COST.ttl : 0);
+export function bytesOf({ type, keys, first, end, valueBytes, expiry }: Series): number {
+  const keyBytes = COST.key + (expiry ? COST.ttl : 0);
   if (type === "string") {
     return keys * (keyBytes + valueBytes * (valueBytes > CHUNKED_ABOVE ? COST.chunked : 1));
   }
@@ -123,7 +130,7 @@ export interface Room {
 /** Draws a type and sizes, and takes as many keys as fit. It may have none. */
 export function drawSeries(
   random: Random,
-  base: Pick<Series, "database" | "name" | "generation" | "hasTtl">,
+  base: Pick<Series, "database" | "name" | "generation" | "expiry">,
   room: Room,
 ): Series {
   const types = Object.keys(COLLECTIONS) as Series["type"][];

@@ -1,8 +1,18 @@
-/** The deployment, the eviction policy and the sizes of one seed. */
+/** The deployment, the eviction policy, the sizes and the kinds of fault of one seed. */
 import type { Random } from "#base/random.ts";
-import { pick } from "../../simulation/draw.ts";
+import { chance, pick } from "../../simulation/draw.ts";
 
 export const MIB = 1024 ** 2;
+export const HOUR_MS = 3_600_000;
+export const DAY_MS = 24 * HOUR_MS;
+
+/** Lower seeds are short only of memory. */
+export const FIRST_MIXED_SEED = 300;
+/** Where a movable wall clock starts. */
+export const START_MS = Date.UTC(2030, 0);
+export const VOLUME_BYTES = 32 * MIB;
+/** More than a volume holds, and less than the smallest container does. */
+export const ROOMY_MAXMEMORY = 44 * MIB;
 
 const POLICIES = ["noeviction", "allkeys-lru", "volatile-lru", "volatile-ttl"] as const;
 
@@ -18,6 +28,8 @@ const SMALL = { containerBytes: 256 * MIB, processBytes: 179 * MIB, steps: 20 };
 const LARGE = { containerBytes: 384 * MIB, processBytes: 256 * MIB, steps: 12 };
 /** It shares no factor with the number of policies and deployments, so each gets large seeds. */
 const LARGE_EVERY = 25;
+/** A step with a clock or a volume has several parts, so such a seed has fewer steps. */
+const MIXED_STEP_SHARE = 0.55;
 
 export interface Setup {
   readonly isGroup: boolean;
@@ -32,10 +44,23 @@ export interface Setup {
   readonly stringShare: number;
   /** How many series have many strings or members. A flush of that many keys needs a sweep. */
   readonly many: { readonly series: number; readonly entries: number };
+  /** Whether the wall clock moves. */
+  readonly hasClock: boolean;
+  /** Whether each node has a volume that can fill. */
+  readonly hasVolume: boolean;
+}
+
+export function setupOf(seed: number, random: Random): Setup {
+  const setup = memorySetupOf(seed, random);
+  if (seed < FIRST_MIXED_SEED) return { ...setup, hasClock: false, hasVolume: false };
+  const steps = Math.floor(setup.steps * MIXED_STEP_SHARE);
+  const many = { ...setup.many, series: 1 };
+  const hasVolume = setup.persistence !== "no persistence" && seed % LARGE_EVERY !== 0;
+  return { ...setup, steps, many, hasClock: chance(random, 7 / 8), hasVolume };
 }
 
 /** Any twelve consecutive seeds have each policy twice on a single node, and once on a group. */
-export function setupOf(seed: number, random: Random): Setup {
+function memorySetupOf(seed: number, random: Random): Omit<Setup, "hasClock" | "hasVolume"> {
   const isGroup = seed % 3 === 0;
   const policy = POLICIES[seed % POLICIES.length]!;
   const kinds = Object.keys(PERSISTENCE) as Setup["persistence"][];

@@ -1,16 +1,18 @@
-/** The kinds of step. To add one, add an entry to STEPS; see docs/develop/tests.md. */
+/** The steps that every seed has. To add a kind of step, see DESIGN.md. */
 import { expect } from "bun:test";
+import type { Random } from "#base/random.ts";
 import { chance, pick } from "../../simulation/draw.ts";
 import { runCommands } from "../../support/data/redis-dataset.ts";
 import { waitUntil } from "../../support/runner/wait-until.ts";
 import { encode, Wire } from "../wire.ts";
-import { CHANGES, drawLive, drawPlace, expire, flush, REMOVALS, remove, store } from "./changes.ts";
+import { CHANGES, drawLive, drawPlace, expire, REMOVALS, store } from "./changes.ts";
+import { untilDeleted } from "./expiries.ts";
 import { DATABASES } from "./keyspace.ts";
 import { expectOutline, outlineAt } from "./outlines.ts";
-import { copyOfSave, expectRdb, READERS } from "./readers.ts";
+import { copyOfSave, expectRdb, READERS, type Reader } from "./readers.ts";
 import { batchesOf } from "./requests.ts";
 import type { Sequence } from "./sequence.ts";
-import { drawSeries } from "./series.ts";
+import { drawSeries, type Series } from "./series.ts";
 import { infoAt } from "./servers.ts";
 import { MIB } from "./setup.ts";
 import { Watcher } from "./watcher.ts";
@@ -32,37 +34,30 @@ async function change(sequence: Sequence): Promise<void> {
   await sequence.change(CHANGES, pick(sequence.random, [1, 1, 1, 2, 3]));
 }
 
-async function read(sequence: Sequence): Promise<void> {
-  const { servers, keyspace, random, setup, command } = sequence;
-  const [name, reader] = sequence.draw(READERS, (it) => !(it.needsSingleNode && setup.isGroup));
+export async function read(sequence: Sequence, isAllowed = (_: Reader) => true): Promise<void> {
+  const { servers, keyspace, random, setup } = sequence;
+  const isPossible = (it: Reader) => isAllowed(it) && !(it.isSave && setup.isGroup);
+  const [name, reader] = sequence.draw(READERS, isPossible);
   const node = sequence.drawNode(`read by ${name}`);
   const database = keyspace.recent.at(-1)?.database ?? 0;
   if (reader.isCopy) sequence.release("stalled");
   if (reader.isLocal) await servers.untilReplicated();
-  await reader.read({
-    servers,
-    keyspace,
-    command,
-    node,
-    database,
-    probes: keyspace.probes(random),
-  });
+  await reader.read({ servers, keyspace, node, database, probes: keyspace.probes(random) });
+}
+
+export async function compareAll(sequence: Sequence): Promise<void> {
+  const { servers, keyspace } = sequence;
+  sequence.note("compare all data");
+  sequence.release("stalled");
+  const reading = { servers, keyspace, node: servers.nodes[0]!, database: 0, probes: [] };
+  await READERS["redis-cli --rdb"]!.read(reading);
 }
 
 async function letExpire(sequence: Sequence): Promise<void> {
   const { servers, keyspace, random } = sequence;
   const series = drawLive(keyspace, random)!;
   await sequence.apply([expire(series, keyspace, pick(random, [1, 30]))]);
-  // Both servers count an expired key, and its memory, until they have deleted it.
-  const { live } = keyspace;
-  const left = live.reduce((sum, it) => sum + (it.database === series.database ? it.keys : 0), 0);
-  const areDeleted = async () => {
-    const replies = await servers.send(servers.nodes[0]!, [
-      [`SELECT ${series.database}`, "DBSIZE"],
-    ]);
-    return replies.every(([, size]) => size === `:${left}\r\n`);
-  };
-  await waitUntil(areDeleted, { what: "the expired keys to be deleted" });
+  await untilDeleted(servers, [series]);
 }
 
 /** Writes more than fits, and then removes whatever the servers were free to evict or refuse. */
@@ -79,38 +74,39 @@ async function overflow(sequence: Sequence): Promise<void> {
   const [replies] = await servers.send(node, batchesOf([fill], delivery));
   expect(replies.find((reply) => !/^([+:$]|-OOM )/.test(reply))).toBeUndefined();
 
-  const mayEvict = (hasTtl: boolean) =>
-    setup.policy.startsWith("allkeys") || (setup.policy.startsWith("volatile") && hasTtl);
-  const doubtful = keyspace.live.filter((series) => series === excess || mayEvict(series.hasTtl));
-  const removals = pick(random, [
-    () => doubtful.map((series) => remove(series, keyspace, random)),
-    () => [...new Set(doubtful.map((it) => it.database))].map((it) => flush(it, keyspace, random)),
-    () => [flush(undefined, keyspace, random)],
-  ])();
-  sequence.note(`  then ${removals.map(({ text }) => text).join("; ")}`);
-  const [results] = await servers.send(node, batchesOf(removals, delivery));
-  expect(results.find((reply) => !/^[+:]/.test(reply))).toBeUndefined();
+  const mayEvict = ({ expiry }: Series) =>
+    setup.policy.startsWith("allkeys") || (setup.policy.startsWith("volatile") && expiry);
+  const doubtful = keyspace.live.filter((series) => series === excess || mayEvict(series));
+  await sequence.removeUnread(node, doubtful);
   await servers.excuseEvictions();
 }
 
-async function restart(sequence: Sequence): Promise<void> {
-  const { servers, random, setup } = sequence;
-  const { nodes } = servers;
-  const [who, stopped] = pick(random, [
+/** Of a single node, it is always that node. */
+export function drawNodes({ servers: { nodes }, random, setup }: Sequence) {
+  const [who, places] = pick(random, [
     ["all nodes", nodes],
     ["the leader", nodes.slice(0, 1)],
     ["a follower", nodes.slice(-1)],
     ["a follower", nodes.slice(-1)],
   ] as const);
-  const signal = pick(random, ["SIGTERM", "SIGKILL"] as const);
-  sequence.note(`restart ${setup.isGroup ? who : "the node"} after ${signal}`);
-  sequence.release("stalled");
-  sequence.release("watcher");
-  if (setup.persistence === "no persistence") await runCommands(nodes[0]!.redisPort, [["SAVE"]]);
-  await servers.stop(stopped, signal);
+  return { who: setup.isGroup ? who : "the node", places };
+}
+
+export const drawSignal = (random: Random) => pick(random, ["SIGTERM", "SIGKILL"] as const);
+
+export async function restart(sequence: Sequence, whileDown = () => {}): Promise<void> {
+  const { servers, random, setup } = sequence;
+  const { who, places } = drawNodes(sequence);
+  const signal = drawSignal(random);
+  sequence.note(`restart ${who} after ${signal}`);
+  sequence.releaseAll();
+  if (setup.persistence === "no persistence") await runCommands(places[0]!.redisPort, [["SAVE"]]);
+  await servers.stop(places, signal);
   // The tombstones that an absent member lacks count, so nothing is added meanwhile.
-  if (setup.isGroup && who === "a follower") await sequence.change(REMOVALS, 1);
-  await servers.startAgain(stopped);
+  if (who === "a follower") await sequence.change(REMOVALS, 1);
+  whileDown();
+  await servers.startAgain(places);
+  await sequence.passTime();
 }
 
 /** The save must succeed, and have the data of its start, whatever changes meanwhile. */
@@ -125,7 +121,7 @@ async function saveInBackground(sequence: Sequence): Promise<void> {
   const field = (name: string) => infoAt(node.redisPort, "persistence", name);
   await waitUntil(async () => (await field("rdb_bgsave_in_progress")) === "0");
   expect(await field("rdb_last_bgsave_status")).toBe("ok");
-  if (isOnlySave) await expectRdb("a background save", copyOfSave(node), servers, digest);
+  if (isOnlySave) await expectRdb("a background save", copyOfSave(servers, node), sequence, digest);
 }
 
 /** One step starts a watch, and the next of this kind compares what it has seen since. */
@@ -176,7 +172,7 @@ export async function rest(sequence: Sequence): Promise<void> {
   }
 }
 
-export const STEPS: Record<string, Step> = {
+export const MEMORY_STEPS: Record<string, Step> = {
   change: { weight: 36, run: change },
   read: { weight: 36, isPossible: ({ keyspace }) => keyspace.recent.length > 0, run: read },
   expire: { weight: 3, isPossible: hasData, run: letExpire },
