@@ -7,10 +7,11 @@ import type { Random } from "#base/random.ts";
 import type { Wire } from "../../redis/wire.ts";
 import { between, chance, logUniform } from "../../simulation/draw.ts";
 import { type DumpedKey, dumpServer, runCommands } from "../../support/data/redis-dataset.ts";
+import type { Mode } from "./servers.ts";
 
 /** Under deferred syncs, no write is acknowledged while one this old waits for its sync. */
 const UNSYNCED_MS_MAX = 2_000;
-/** A node compares its clocks anew at each start. See test/redis/allowances.md. */
+/** Under `kvnode serve`, a start may shift expiry times. See test/redis/allowances.md. */
 const EXPIRY_DRIFT_MS_MAX = 5_000;
 
 interface Transaction {
@@ -29,16 +30,16 @@ export class History {
   sent: Transaction[] = [];
   readonly #random: Random;
   readonly #modelPort: number;
-  readonly #defersSyncs: boolean;
+  readonly #mode: Mode;
   /** The witnesses that the last check found, and that no transaction has deleted since. */
   #deletable: string[] = [];
   #number = 0;
   #promisedUntilMs = 0;
 
-  constructor(options: Readonly<{ random: Random; modelPort: number; defersSyncs: boolean }>) {
+  constructor(options: Readonly<{ random: Random; modelPort: number; mode: Mode }>) {
     this.#random = options.random;
     this.#modelPort = options.modelPort;
-    this.#defersSyncs = options.defersSyncs;
+    this.#mode = options.mode;
   }
 
   /** Every transaction that was acknowledged by this `performance.now()` must survive. */
@@ -56,7 +57,7 @@ export class History {
       if (!reply) return;
       if (reply.startsWith("*") && !reply.includes("\r\n-")) {
         transaction.acknowledgedAtMs = performance.now();
-        this.promiseUntil(this.#defersSyncs ? sentAtMs - UNSYNCED_MS_MAX : performance.now());
+        this.promiseUntil(this.#mode.defersSyncs ? sentAtMs - UNSYNCED_MS_MAX : performance.now());
       } else transaction.refusal = reply;
       await Bun.sleep(transaction.refusal ? 20 : 2);
     }
@@ -80,7 +81,8 @@ export class History {
     await runCommands(this.#modelPort, commands);
     const { keys: expected } = await dumpServer(this.#modelPort);
     const names = Object.keys({ ...keys, ...expected });
-    const wrong = names.find((name) => !agree(keys[name], expected[name]));
+    const driftMsMax = this.#mode.flags ? 0 : EXPIRY_DRIFT_MS_MAX;
+    const wrong = names.find((name) => !agree(keys[name], expected[name], driftMsMax));
     if (wrong) {
       const [ours, theirs] = [keys, expected].map((it) => Bun.inspect(it[wrong]).slice(0, 200));
       throw new Error(`${wrong} is ${ours}, but in Redis it is ${theirs}.`);
@@ -120,8 +122,8 @@ export class History {
   }
 }
 
-function agree(ours: DumpedKey | undefined, theirs: DumpedKey | undefined): boolean {
+function agree(ours: DumpedKey | undefined, theirs: DumpedKey | undefined, driftMsMax: number) {
   if (ours === undefined || theirs === undefined) return false;
   const driftMs = Math.abs(ours.expiresAtMs - theirs.expiresAtMs);
-  return driftMs <= EXPIRY_DRIFT_MS_MAX && Bun.deepEquals(ours.value, theirs.value);
+  return driftMs <= driftMsMax && Bun.deepEquals(ours.value, theirs.value);
 }

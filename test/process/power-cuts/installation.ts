@@ -35,12 +35,11 @@ export interface Run {
 export async function play(scenario: Scenario, { seed, rounds, directory }: Run): Promise<string> {
   const { mode, freeBytes, moments = MOMENTS } = scenario;
   const random = createSeededRandom(seed);
-  const { defersSyncs } = mode;
   await using model = await startRedisServer({ directory });
   using drives = await Drives.create({ ...scenario, count: mode.nodes });
   if (freeBytes) drives.shrinkTo(freeBytes);
   const data = createSeededRandom(seed + 1);
-  const history = new History({ random: data, modelPort: model.port, defersSyncs });
+  const history = new History({ random: data, modelPort: model.port, mode });
   await using installation = new Installation({ scenario, drives, history, random });
   const order = shuffled(random, moments);
   let step = "the first start";
