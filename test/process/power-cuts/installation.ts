@@ -111,13 +111,15 @@ class Installation implements AsyncDisposable {
     const writer = new AbortController();
     const writing = history.write(wire, writer.signal);
     const count = between(random, 20, 300);
-    const hasWritten = () => {
-      const refusal = history.sent.findLast((it) => it.refusal)?.refusal;
-      const added = history.sent.filter((it) => it.adds && it.acknowledgedAtMs).length;
-      if (scenario.freeBytes ? added > 0 && refusal : added >= count) return true;
-      throw new Error(`${added} have added data, and the last refusal is ${refusal}`);
-    };
-    await server.until(hasWritten, { what: "transactions", timeoutMs: 60_000 });
+    const added = () => history.sent.filter((it) => it.adds && it.acknowledgedAtMs).length;
+    const refusal = () => history.sent.findLast((it) => it.refusal)?.refusal;
+    const isEnough = () => (scenario.freeBytes ? added() > 0 && refusal() : added() >= count);
+    // Each wait demands progress, so that a slow machine may take its time to fill a volume.
+    while (!isEnough()) {
+      const before = added();
+      const what = `a write that adds data (last refusal: ${refusal()})`;
+      await server.until(() => added() > before || isEnough(), { what });
+    }
     if (moment === "pause" || moment === "WAITAOF" || moment === "SAVE") {
       writer.abort();
       await writing;
