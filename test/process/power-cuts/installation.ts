@@ -137,7 +137,7 @@ class Installation implements AsyncDisposable {
     await stopAll(this.#servers, "SIGKILL");
   }
 
-  /** Returns a promise if the server is asked to confirm that the earlier transactions are durable. */
+  /** Returns a promise if the server is asked to confirm that the transactions are durable. */
   #begin(moment: Moment, wire: Wire): Promise<void> | undefined {
     const { drives, history } = this.#parts;
     const beganAtMs = performance.now();

@@ -28,7 +28,7 @@ function prove(name: string, scenario: Scenario): void {
   test.if(hasModel && hasDrives(scenario.fileSystem))(name, body, TIMEOUT_MS);
 }
 
-describe("after a power cut, kvnode starts with a prefix that has all promised transactions", () => {
+describe("a power cut leaves a prefix with all promised transactions", () => {
   for (const fileSystem of ["ext4", "xfs", "btrfs"] as const) {
     for (const [name, mode] of Object.entries(MODES)) {
       prove(`${fileSystem}, ${name}`, { fileSystem, mode });
