@@ -25,8 +25,19 @@ export function stepWallClock(world: World, random: Random): void {
   const errorMs = Math.round(logUniform(random, 1_000, 10 * YEAR_MS));
   const to1970Ms = -Math.floor(world.clock.timeOfDayMs() + world.skippedMs);
   member.wallErrorMs = pick(random, [errorMs, errorMs, errorMs, -errorMs, to1970Ms, 0]);
+  member.wallErrorsMs.push(member.wallErrorMs);
   world.events.add(WRONG_CLOCK);
   world.trace.log(`node${member.slot}'s wall clock is off by ${member.wallErrorMs} ms`);
+}
+
+/**
+ * A node keeps a reading from a clock that was ahead. Once the true time has reached that reading,
+ * the node reports too little downtime by that error. Until then it reports none.
+ */
+export function keptErrorMs(world: World): number {
+  const passedMs = world.clock.nowMs() + world.skippedMs;
+  const errorsMs = world.machines.flatMap(({ wallErrorsMs }) => wallErrorsMs);
+  return Math.max(0, ...errorsMs.filter((errorMs) => errorMs <= passedMs));
 }
 
 /** Added to `World.events` once a wall clock has been wrong. */

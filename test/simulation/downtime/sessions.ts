@@ -7,7 +7,7 @@ import { recordKeyOf } from "#core/engine/once/request-record.ts";
 import type { SimulatedProcess } from "#playground/simulation/group-machine.ts";
 import { callNode } from "../world/node-call.ts";
 import { readShown, type World } from "../world/world.ts";
-import { WRONG_CLOCK } from "./outage.ts";
+import { keptErrorMs, WRONG_CLOCK } from "./outage.ts";
 
 /** How much time the group clock may lose in the elections around an outage. */
 const LATE_MS = 30_000;
@@ -68,7 +68,8 @@ export class Sessions implements Disposable {
       const ageMs = Math.round(world.trueMs - sentMs);
       const mustExist = ageMs < ttlMs && sentMs > world.wrongClockTrustedAtMs;
       if (shown !== "refused" && shown?.value !== undefined) {
-        if (!mayBeLate && world.skippedMs - skippedMs > ttlMs + LATE_MS) {
+        const overdueMs = world.skippedMs - skippedMs - ttlMs - LATE_MS;
+        if (!mayBeLate && overdueMs > 0 && overdueMs > keptErrorMs(world)) {
           world.broken("downtime", `${name} shows ${key} after ${ageMs} of ${ttlMs} ms`, key);
         }
       } else if (shown !== "refused" && held !== undefined && isWhole && mustExist) {

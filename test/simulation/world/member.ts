@@ -63,6 +63,8 @@ export class Member extends GroupMachine {
   aliases = 0;
   /** The lowest `wallErrorMs` that the reading on its disk may contain. */
   storedWallErrorMs = 0;
+  /** Each value that a random fault has given `wallErrorMs`. */
+  readonly wallErrorsMs: number[] = [];
   /** What an operator has configured for its next starts, which then run every check of a start. */
   configured: Partial<NodeSettings> | undefined;
 
