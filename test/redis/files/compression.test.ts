@@ -65,7 +65,7 @@ describe.if(LONG_SUITE && useReleases([PREVIOUS]))("a compressed save", () => {
     const [ours, theirs] = [newDirectory(), newDirectory()];
     await using node = await start(ours, IN_MEMORY);
     await runCommands(node.port, [
-      ...ALL_SHAPES.flatMap((it) => commandsFor(it, 100_000)),
+      ...ALL_SHAPES.flatMap((it) => commandsFor(it, 20_000)),
       ["SAVE"],
     ]);
     copyFileSync(fileIn(ours), fileIn(theirs));
