@@ -36,20 +36,19 @@ function sentenceFor(code: unknown, directory: string): string | undefined {
   if (volume === undefined) return undefined;
   const { files: inodes, ffree: freeInodes, bavail, bsize } = volume;
   const [freeBytes, neededBytes] = [bavail * bsize, neededBytesIn(data)];
+  const [free, needed] = [size(freeBytes), roundBytes(neededBytes)];
   const cause = `kvnode can't start, because the disk that holds ${directory}`;
   // A file system that allocates its inodes on demand reports none.
   const lacksInodes = inodes > 0 && freeInodes < START_INODES;
   if (lacksInodes && (code === "ENOSPC" || code === "SQLITE_CANTOPEN")) {
-    const space = freeBytes < neededBytes ? ` and ${roundBytes(neededBytes)}` : "";
+    const space = freeBytes < neededBytes ? ` and ${needed}` : "";
     return `${cause} is out of inodes; remove files until ${START_INODES} inodes${space} are free.`;
   }
   if (code !== "ENOSPC" && code !== "EDQUOT" && code !== "SQLITE_FULL") return undefined;
-  if (freeBytes < neededBytes) {
-    return `${cause} is full; it has ${size(freeBytes)} free, and needs ${roundBytes(neededBytes)}.`;
-  }
+  if (freeBytes < neededBytes) return `${cause} is full; it has ${free} free, and needs ${needed}.`;
   return (
-    `${cause} is full, although it reports ${size(freeBytes)} free; check its quota, or free at ` +
-    `least ${roundBytes(neededBytes)} more.`
+    `${cause} is full, although it reports ${free} free; check its quota, or free at least ` +
+    `${needed} more.`
   );
 }
 
