@@ -67,6 +67,15 @@ export function wayBack(): string {
   return terms.wayBack();
 }
 
+/** A sentence for two servers on one volume, if this process runs under Kubernetes. */
+export function adviceOnUpdates(): string | undefined {
+  if (!process.env.KUBERNETES_SERVICE_HOST) return undefined;
+  return (
+    "If a Deployment runs this server, give it one replica and the strategy Recreate, so that " +
+    "an update stops the old pod before it starts the new one."
+  );
+}
+
 let shortage: string | undefined;
 
 /** Sets the sentence that says that this process has too little memory to run. */

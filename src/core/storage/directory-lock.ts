@@ -8,7 +8,7 @@ import { randomUUID } from "node:crypto";
 import { rmSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { attempt } from "#base/attempt.ts";
-import { named } from "#base/terms.ts";
+import { adviceOnUpdates, named } from "#base/terms.ts";
 import { StorageError } from "../contracts/interfaces/storage.ts";
 import { primaryCodeOf, toOpeningError } from "./disk-error.ts";
 
@@ -58,9 +58,13 @@ function refusalOf(error: unknown, path: string, database: Database | undefined)
     );
   }
   if (code === "BUSY") {
+    const problem = `The directory ${dirname(path)} is in use${holder}`;
+    // In an update, another directory would start the new pod without the data.
+    const advice = adviceOnUpdates();
     return new StorageError(
-      `The directory ${dirname(path)} is in use${holder}; stop that node, or give this one its ` +
-        `own ${named("DATA_DIR")}.`,
+      advice === undefined
+        ? `${problem}; stop that node, or give this one its own ${named("DATA_DIR")}.`
+        : `${problem}; stop that node first. ${advice}`,
     );
   }
   if (code === "NOTADB" || code === "CORRUPT") {

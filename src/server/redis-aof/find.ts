@@ -4,7 +4,7 @@ import { basename, dirname, join } from "node:path";
 import { RedisFileError } from "../redis-files/records.ts";
 import { type ManifestEntry, parseManifest } from "./manifest.ts";
 
-const MANIFEST_BYTES_MAX = 1024 * 1024;
+export const MANIFEST_BYTES_MAX = 1024 * 1024;
 
 export interface AppendOnlyFiles {
   /** In the order in which they are loaded. */
@@ -35,6 +35,13 @@ export function inFile(path: string, error: unknown): unknown {
   return new RedisFileError(`has a file, ${basename(path)}, that ${error.problem}`, error.advice);
 }
 
+/** The files that Redis loads, in that order. */
+export function pathsIn(manifest: string, entries: readonly ManifestEntry[]): string[] {
+  return ["base", "incremental"].flatMap((wanted) =>
+    entries.filter(({ type }) => type === wanted).map(({ name }) => join(dirname(manifest), name)),
+  );
+}
+
 function manifestIn(directory: string): string {
   // Redis writes a new manifest under a temporary name first.
   const names = readdirSync(directory).filter((name) => /^(?!temp-).*\.manifest$/s.test(name));
@@ -51,9 +58,7 @@ function listedIn(path: string): AppendOnlyFiles {
     throw new RedisFileError("is too large for a manifest", "restore it from a backup");
   }
   const entries = parseManifest(readFileSync(path));
-  const paths = ["base", "incremental"].flatMap((wanted) =>
-    entries.filter(({ type }) => type === wanted).map(({ name }) => join(dirname(path), name)),
-  );
+  const paths = pathsIn(path, entries);
   const missing = paths.find((each) => !existsSync(each));
   if (missing === undefined) return { paths, manifest: { path, entries } };
   throw new RedisFileError(

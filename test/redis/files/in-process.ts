@@ -1,6 +1,7 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { countingLogger, silentLogger } from "#base/logging/log.ts";
+import { countingLogger, type Logger, silentLogger } from "#base/logging/log.ts";
+import type { LogEvent } from "#base/logging/log-events.ts";
 import { systemClock } from "#base/scheduling/system-clock.ts";
 import { readConfig } from "#server/redis-server/config/read.ts";
 import { parseArguments } from "#server/redis-server/config/syntax.ts";
@@ -16,14 +17,23 @@ export function launch(directory: string, flags: string[] = [], env = {}) {
   const translation = translate(readConfig(parseArguments(args), undefined), env);
   const [started, stops] = [Promise.withResolvers<unknown>(), Promise.withResolvers<void>()];
   const embedder = { started: started.resolve, stops: stops.promise };
-  const logger = countingLogger(silentLogger, systemClock);
+  const counting = countingLogger(silentLogger, systemClock);
+  const warnings: [LogEvent, string][] = [];
+  const warn: Logger["warn"] = (event, fields) => {
+    warnings.push([event, `${fields?.reason}`]);
+    counting.warn(event, fields);
+  };
+  const logger = { ...counting, warn };
   const input = { ...translation, configured: translation.settings, logger, embedder };
   const ended = serveWithFiles(input, translation.files, translation);
   const stop = () => Promise.try(stops.resolve).then(() => ended);
   const ask = async (command: string) => (await runCommands(port, [command.split(" ")]))[0];
   const ready = Promise.race([started.promise, ended]);
   const events = () => logger.recent.after(0).map(({ type }) => type);
-  return { port, events, ask, stop, ready, ended, [Symbol.asyncDispose]: stop };
+  /** The reasons of all warnings with this event, including repeated ones. */
+  const warned = (event: LogEvent) =>
+    warnings.flatMap(([it, reason]) => (it === event ? reason : []));
+  return { port, events, warned, ask, stop, ready, ended, [Symbol.asyncDispose]: stop };
 }
 
 export async function start(directory: string, flags?: string[]) {

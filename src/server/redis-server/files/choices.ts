@@ -1,11 +1,14 @@
 /** What a start tells the operator. Each choice is one shell command for a stopped node. */
 import { statSync } from "node:fs";
 import { join } from "node:path";
+import { DATA_FOLDER } from "#base/data-names.ts";
 import { UsageError } from "#base/exit-code.ts";
+import { adviceOnUpdates } from "#base/terms.ts";
 import { duration, shellWord } from "#base/words.ts";
+import type { FileSettings } from "../file-settings.ts";
 import { currentFormat, type Reason } from "./decide.ts";
 import { stamped } from "./disk.ts";
-import type { Found } from "./found.ts";
+import { type Found, manifestOf } from "./found.ts";
 import type { Survey } from "./survey.ts";
 
 export function refusalFor(reason: Reason, survey: Survey): UsageError {
@@ -51,12 +54,42 @@ export function howToChooseSave(survey: Survey, save: Found, copy: string | unde
   const how =
     copy === undefined
       ? `put your copy of it in place, and run \`${moveAside(data)}\``
-      : `and run \`cp -R ${shellWord(`${copy}/.`)} ${shellWord(files.directory)} && ` +
-        `${moveAside(data)}\``;
+      : `and run \`${commandToRestore(files, copy)}\``;
   return (
     `kvnode keeps the writes in ${data}, which are newer than ${describe(save)}. ` +
     `To return to that save instead, stop kvnode, ${how}.`
   );
+}
+
+/** For a running node that has found another program's file at `path`. */
+export function howToLoadReplaced(files: FileSettings, path: string): string {
+  // With `appendonly`, even SHUTDOWN NOSAVE saves, and a start would not load the RDB file.
+  const how = files.appendOnly
+    ? "run SAVE, which logs the command that loads the copy"
+    : "run SHUTDOWN NOSAVE before that save, and start kvnode again";
+  const sentences = [
+    `Another program has written ${path}, but kvnode serves its own data.`,
+    "The next save keeps a copy of the file, and overwrites it.",
+    `To load the file instead, ${how}.`,
+    adviceOnUpdates(),
+  ];
+  return sentences.filter(Boolean).join(" ");
+}
+
+/** For a save that overwrites `source`. `copy` is the folder with a copy of it. */
+export function howToLoadCopy(files: FileSettings, source: Found, copy: string): string {
+  const appendOnly = [manifestOf(files), join(files.directory, files.appendFilename)];
+  const isHidden = files.appendOnly && source.format === "rdb";
+  const unhide = isHidden ? ` && rm -f ${appendOnly.map(shellWord).join(" ")}` : "";
+  return (
+    `Another program has written ${source.path}, which this save overwrites. To load that ` +
+    `program's data instead, stop kvnode, and run \`${commandToRestore(files, copy)}${unhide}\`.`
+  );
+}
+
+function commandToRestore({ directory }: FileSettings, copy: string): string {
+  const move = moveAside(join(directory, DATA_FOLDER));
+  return `cp -R ${shellWord(`${copy}/.`)} ${shellWord(directory)} && ${move}`;
 }
 
 /** What a start without a data directory would load. */

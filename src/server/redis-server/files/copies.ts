@@ -19,11 +19,21 @@ export function originalsIn({ directory }: FileSettings): string[] {
   return namesIn(directory).flatMap((it) => (it.startsWith(ORIGINALS) ? join(directory, it) : []));
 }
 
+/** Resolves to the folder of originals that has all these files, if there is one. */
+export async function copyOf(files: FileSettings, all: readonly Found[]) {
+  for (const folder of originalsIn(files)) if (await holds(folder, files, all)) return folder;
+  return undefined;
+}
+
 /** Copies the files to a new folder, unless one has them all. Resolves to whether it did. */
-export async function preserve(files: FileSettings, all: readonly Found[], logger: Logger) {
-  if (all.length === 0) return false;
-  for (const folder of originalsIn(files)) if (await holds(folder, files, all)) return false;
-  const directory = stamped(join(files.directory, ORIGINALS));
+export async function preserve(
+  files: FileSettings,
+  all: readonly Found[],
+  logger: Logger,
+  suffix = "",
+) {
+  if (all.length === 0 || (await copyOf(files, all)) !== undefined) return false;
+  const directory = stamped(join(files.directory, ORIGINALS)) + suffix;
   await copyTo(directory, files, all);
   logger.info("redis.files_preserved", { directory });
   return true;

@@ -9,6 +9,8 @@ import { own, syncData, syncInBackground } from "#base/files/drive.ts";
 export const disk = {
   create: (path: string) => open(path, "w"),
   write: (path: string, text: string) => writeFile(path, text),
+  /** It needs no free space, unless the file grows or the file system copies on write. */
+  overwrite: (path: string, text: string) => writeFile(path, text, { flag: "r+" }),
   /** It is synchronous, so that a client's write can't get between a check and its mark. */
   mark: (path: string) => writeFileSync(path, ""),
   /** It is synchronous too, because a commit must wait for it. */

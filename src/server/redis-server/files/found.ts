@@ -4,7 +4,7 @@ import { open } from "node:fs/promises";
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
 import { findAppendOnly } from "../../redis-aof/find.ts";
-import { dataEndOf, hasOnlyMarkerAfter } from "../../redis-aof/marker.ts";
+import { dataEndOf, hasOnlyMarkerAfter, markerAt } from "../../redis-aof/marker.ts";
 import { RedisFileError } from "../../redis-files/records.ts";
 import type { FileSettings } from "../file-settings.ts";
 import { HEAD_BYTES, type Label, labelIn } from "./label.ts";
@@ -74,8 +74,8 @@ export async function find(
   files: FileSettings,
   format: Format,
   own: readonly string[] = [],
+  path = locate(files, format),
 ): Promise<Found | undefined> {
-  const path = locate(files, format);
   if (path === undefined) return undefined;
   const hasManifest = path === manifestOf(files);
   const parts = hasManifest ? (listedIn(path) ?? []) : [path];
@@ -100,6 +100,15 @@ export async function find(
     if (torn.checksum === checksum) return torn;
   }
   return found;
+}
+
+/** Whether files of these sizes could have the checksum, with or without a marker. */
+export function mayHaveSizes(checksum: string, sizes: readonly number[]): boolean {
+  const [, ...sums] = checksum.split(" ");
+  return sums.every((sum, at) => {
+    const [size = -1, end] = [sizes[at], Number.parseInt(sum, 10)];
+    return size >= end && size <= end + markerAt(end).length;
+  });
 }
 
 export async function checksumOf(format: Format, paths: readonly string[], tail?: Tail) {

@@ -1,16 +1,19 @@
 /** What a data directory knows about Redis's files beside it; see ../DESIGN.md. */
 import { existsSync, readFileSync } from "node:fs";
+import { stat } from "node:fs/promises";
 import { basename, join } from "node:path";
 import { attempt } from "#base/attempt.ts";
 import { UsageError } from "#base/exit-code.ts";
 import { invariant } from "#base/invariant.ts";
 import type { Dialect } from "../../redis-files/records.ts";
 import { MARKS, removeMarks } from "../../serving/marks.ts";
-import { disk, ignoreFullDisk } from "./disk.ts";
+import { disk, ignoreFullDisk, isDiskFull } from "./disk.ts";
 import { FORMATS, type Format, type Found } from "./found.ts";
 import { Marking } from "./marking.ts";
 
 const LEDGER_FILE = "kvnode.ledger";
+/** A disk writes this much either whole or not at all. */
+const SECTOR_BYTES = 512;
 
 export interface Contents {
   /** Only a single node raises it, so that a member can return to release 0.8. */
@@ -60,6 +63,10 @@ export class Ledger {
   readonly #covering: Set<Format>;
   /** Whether the disk may have a mark that is no longer true. */
   #hasFalseMarks = false;
+  /** The checksums that this run has forgotten since the last save of their format. */
+  #forgotten: readonly string[] = [];
+  /** Settles when all changes so far are stored or have failed. They share one draft. */
+  #idle: Promise<unknown> = Promise.resolve();
 
   constructor(directory: string | undefined) {
     this.#directory = directory;
@@ -81,7 +88,17 @@ export class Ledger {
   }
 
   records(format: Format): boolean {
-    return this.contents.own.some((checksum) => checksum.startsWith(format));
+    return this.checksumsOf(format).length > 0;
+  }
+
+  checksumsOf(format: Format): string[] {
+    return this.contents.own.filter((checksum) => checksum.startsWith(format));
+  }
+
+  /** Like `checksumsOf`, with those of removed files that may still come back. */
+  known(format: Format): string[] {
+    const all = [...this.contents.own, ...this.#forgotten];
+    return all.filter((checksum) => checksum.startsWith(format));
   }
 
   /** Whether the files of this format that kvnode last loaded or wrote had every client write. */
@@ -89,21 +106,47 @@ export class Ledger {
     return this.#covering.has(format);
   }
 
-  /** Whether the node has neither loaded a file nor taken a client's write. */
+  /** Whether the node has no file, and no write other than those in files that were removed. */
   get isUnused(): boolean {
     return this.contents.own.length === 0 && this.#covering.size > 0;
   }
 
-  async update(change: Partial<Contents>): Promise<void> {
-    const contents = { ...this.contents, ...change };
-    if (this.#directory !== undefined) {
-      const path = join(this.#directory, LEDGER_FILE);
-      await disk.write(`${path}.new`, JSON.stringify(contents));
-      await disk.sync(`${path}.new`);
-      await disk.rename(`${path}.new`, path);
-      await disk.sync(this.#directory);
-    }
-    this.contents = contents;
+  get idle(): Promise<unknown> {
+    return this.#idle;
+  }
+
+  update(change: Partial<Contents>): Promise<void> {
+    return this.#inTurn(async () => {
+      const contents = { ...this.contents, ...change };
+      if (this.#directory !== undefined) await replace(this.#directory, contents);
+      this.contents = contents;
+      const isSaved = (checksum: string) =>
+        change.saving?.formats.some((it) => checksum.startsWith(it));
+      this.#forgotten = this.#forgotten.filter((checksum) => !isSaved(checksum));
+    });
+  }
+
+  /**
+   * Forgets the files of this format, except those with `checksum`. Resolves to false, and changes
+   * nothing, if `isCurrent` no longer holds after the earlier changes.
+   */
+  recordOnly(format: Format, checksum: string | undefined, isCurrent: () => boolean) {
+    return this.#inTurn(async () => {
+      const directory = this.#directory;
+      if (directory === undefined || !isCurrent()) return false;
+      const others = this.contents.own.filter((each) => !each.startsWith(format));
+      const contents = { ...this.contents, own: others.concat(checksum ?? []) };
+      await replace(directory, contents).catch((error) => overwrite(directory, contents, error));
+      this.#forgotten = [...new Set([...this.#forgotten, ...this.checksumsOf(format)])];
+      this.contents = contents;
+      return true;
+    });
+  }
+
+  #inTurn<T>(change: () => Promise<T>): Promise<T> {
+    const done = this.#idle.then(change);
+    this.#idle = done.catch(() => {});
+    return done;
   }
 
   /** For a change that the next start would make again. A full disk gets it with the next save. */
@@ -159,6 +202,25 @@ export class Ledger {
     if (this.#hasFalseMarks && this.#directory !== undefined) removeMarks(this.#directory, false);
     this.#hasFalseMarks = false;
   }
+}
+
+async function replace(directory: string, contents: Contents): Promise<void> {
+  const path = join(directory, LEDGER_FILE);
+  await disk.write(`${path}.new`, JSON.stringify(contents));
+  await disk.sync(`${path}.new`);
+  await disk.rename(`${path}.new`, path);
+  await disk.sync(directory);
+}
+
+/** A full disk has no room for a draft, but a ledger within one sector can change in place. */
+async function overwrite(directory: string, contents: Contents, error: unknown): Promise<void> {
+  if (!isDiskFull(error)) throw error;
+  const path = join(directory, LEDGER_FILE);
+  const [{ size }, text] = [await stat(path), JSON.stringify(contents)];
+  // A power failure may keep the old size, which would cut a longer text off.
+  if (size > SECTOR_BYTES || Buffer.byteLength(text) > size) throw error;
+  await disk.overwrite(path, text + " ".repeat(size - Buffer.byteLength(text)));
+  await disk.sync(path);
 }
 
 function read(path: string): Contents {

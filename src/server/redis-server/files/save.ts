@@ -9,12 +9,13 @@ import { formatManifest } from "../../redis-aof/manifest.ts";
 import { Snapshot } from "../../redis-files/snapshot.ts";
 import { KEPT_SHARE } from "../../serving/rdb/encode-snapshot.ts";
 import { type FileSettings, persists } from "../file-settings.ts";
-import { COPY_DRAFT, preserve } from "./copies.ts";
+import { COPY_DRAFT } from "./copies.ts";
 import { disk, namesIn } from "./disk.ts";
 import { checksumOf, FORMATS, type Format, find, listedIn, locate, manifestOf } from "./found.ts";
 import { toFields } from "./label.ts";
 import type { Ledger } from "./ledger.ts";
 import type { Place } from "./marking.ts";
+import { preserveForeign } from "./overwriting.ts";
 import type { Syncs } from "./syncs.ts";
 import { type WritingParts, writeSnapshot } from "./write-snapshot.ts";
 
@@ -72,7 +73,6 @@ export async function save(parts: SaveParts): Promise<number> {
     await unlessAborted(signal, parts.syncs.all());
     const appendOnly = targets.find(({ format }) => format === "aof");
     const place = appendOnly && (await watchDraft(appendOnly, bytes, parts));
-    await preserveForeign(parts);
     const manifest = manifestOf(files);
     const next = targets.find(({ texts }) => texts.size > 0);
     const paths = next ? [...(listedIn(manifest) ?? []), ...pathsOf(next).slice(0, -1)] : [];
@@ -81,6 +81,7 @@ export async function save(parts: SaveParts): Promise<number> {
     const own = [...ledger.contents.own, ...added];
     const complete = FORMATS.filter((it) => formats.includes(it) || ledger.covers(it));
     await ledger.update({ own, complete, saving, sequence, originMs });
+    await preserveForeign(parts);
     for (const path of targets.flatMap(pathsOf)) {
       if (path === manifest) await disk.sync(dirname(manifest));
       await disk.rename(draftOf(path), path);
@@ -168,11 +169,4 @@ function targetOf(files: FileSettings, format: Format): Target {
   ]);
   const texts = new Map([[join(folder, incremental), ""]]).set(manifest, text);
   return { format, path: join(folder, base), texts };
-}
-
-/** Someone may have put files here since the start. */
-async function preserveForeign({ files, ledger, formats, logger }: SaveParts): Promise<void> {
-  const all = await Promise.all(formats.map((it) => find(files, it, ledger.contents.own)));
-  const foreign = all.filter((found) => found !== undefined).filter((it) => !ledger.owns(it));
-  await preserve(files, foreign, logger);
 }

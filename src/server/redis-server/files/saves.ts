@@ -167,7 +167,7 @@ export class Saves {
     this.failure = await this.#saveLast(this.#stopMode);
     try {
       if (this.hasJoinedGroup) await this.#recordMembership();
-      else if (discards && !this.#isSaved("rdb")) await ledger.discardUnsaved();
+      else if (discards && this.#hasUnsavedData()) await ledger.discardUnsaved();
     } catch (error) {
       this.failure = explain(error, files);
     }
@@ -254,6 +254,12 @@ export class Saves {
   #isSaved(format: Format): boolean {
     const { ledger, doubtsMarks } = this.#parts;
     return ledger.covers(format) && (!doubtsMarks || this.#history[format].count > 0);
+  }
+
+  /** The marks outlast a removed file, whose data a start of Redis would lack. */
+  #hasUnsavedData(): boolean {
+    const { ledger, leader } = this.#parts;
+    return !this.#isSaved("rdb") || (!ledger.records("rdb") && leader.replica.newest > 0);
   }
 
   async #outdated(formats: readonly Format[]): Promise<Format[]> {

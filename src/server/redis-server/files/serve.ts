@@ -25,7 +25,7 @@ import { type FileSettings, persists } from "../file-settings.ts";
 import { failedLoad } from "./choices.ts";
 import { commandsFor } from "./commands.ts";
 import { explain } from "./errors.ts";
-import { formatOf } from "./found.ts";
+import { FORMATS, formatOf } from "./found.ts";
 import { LiveConfig } from "./live-config.ts";
 import { load } from "./load.ts";
 import { prepareMember } from "./member.ts";
@@ -44,6 +44,7 @@ import {
 import { whyOlderThanSave } from "./survey.ts";
 import { chooseSyncMode } from "./sync-mode.ts";
 import { Syncs } from "./syncs.ts";
+import { FileWatch, LOOK_EVERY_MS } from "./watch.ts";
 
 /** Throws CommandError if the node can't start, or if the files lack writes when it has stopped. */
 export async function serveWithFiles(
@@ -211,6 +212,7 @@ class NodeWithFiles implements Extension {
       stack.defer(addCommands(commandsFor(this.#saves)));
       this.#config = new LiveConfig({ ...shared, saves: this.#saves });
       this.#startSyncs(parts);
+      if (persists(files)) this.#watchFiles(parts);
       if (values.maxmemory) evictExcess(parts);
     } catch (error) {
       if (error === parts.stopping.reason) throw error;
@@ -226,7 +228,18 @@ class NodeWithFiles implements Extension {
     if (durable) logger.info("storage.sync_mode", { ...choice });
   }
 
+  #watchFiles({ node: { clock }, stopping }: ExtensionParts): void {
+    const { files, start, logger } = this.#parts;
+    const isActive = () => !stopping.aborted && !this.#saves?.hasJoinedGroup;
+    for (const format of FORMATS) {
+      const watch = new FileWatch(format, { files, ledger: start.ledger, logger, isActive });
+      clock.scheduler.checks.every(clock, LOOK_EVERY_MS, () => void watch.look());
+    }
+  }
+
   async end(): Promise<void> {
+    // A removal may be on its way into the ledger.
+    await this.#parts.start.ledger.idle;
     await this.#saves?.end(this.#parts.signal());
   }
 }

@@ -116,6 +116,8 @@ export async function completeKeep({ survey, ledger }: Start, logger: Logger): P
   if (choices.length > 0) await disk.sync(data);
   const save = found[currentFormat(facts)];
   if (isChosen || save === undefined || facts[save.format].covers) return;
+  // Only the manifest is left of append-only files that were removed while the node ran.
+  if (save.format === "aof" && save.tail === undefined) return;
   // The operator may have restored this very save, which looks the same as an ordinary crash.
   const copy = await keepLastSave(files, save).catch(() => undefined);
   logger.warn("redis.writes_kept", { reason: howToChooseSave(survey, save, copy) });

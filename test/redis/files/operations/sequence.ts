@@ -3,6 +3,8 @@
  * subject switches between Redis and kvnode. The data is a list to which each write appends.
  */
 import { expect } from "bun:test";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
 import { type Random, randomBelow } from "#base/random.ts";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 import {
@@ -57,6 +59,8 @@ export class Sequence {
   #isKvnode = false;
   #hasWritten = false;
   #savedIn: Name[] = [];
+  /** The RDB file that the operator has put beside the running subject, and the one before it. */
+  #replaced: { readonly put: string | undefined; readonly own: string | undefined } | undefined;
 
   constructor(seed: number, newDirectory: () => string) {
     this.#random = createSeededRandom(seed);
@@ -78,9 +82,12 @@ export class Sequence {
       await oracle.ask("DEL data");
       if (data.length > 0) await oracle.ask(`RPUSH data ${data.join(" ")}`);
     }
-    [this.#hasWritten, this.#savedIn] = [false, []];
-    for (let left = this.#pick([0, 2, 3, 5]); left > 0; left--)
+    [this.#hasWritten, this.#savedIn, this.#replaced] = [false, [], undefined];
+    for (let left = this.#pick([0, 2, 3, 5]); left > 0; left--) {
       await this.#use({ oracle, subject });
+      if (this.#pick([true, false, false, false, false])) await this.#archive();
+    }
+    if (this.#pick([true, false, false, false])) this.#restoreWhileRunning();
     await this.#end({ oracle, subject });
     for (let left = this.#pick([0, 1, 2, 3]); left > 0; left--) this.#operate();
   }
@@ -228,6 +235,25 @@ export class Sequence {
     this.#backups.push(this.#backUp());
   }
 
+  /** A script takes the RDB file away from the running servers. */
+  async #archive(): Promise<void> {
+    this.#onBothSides("archive while running", () => `rm -f ${RDB}`);
+    if (!this.#isKvnode || !persists(this.#config)) return;
+    const ledger = join(this.#directories.subject, "kvnode-data", "kvnode.ledger");
+    await waitUntil(() => !readFileSync(ledger, "utf8").includes('"rdb '));
+    // Beside append-only files that it has not loaded, kvnode counts the writes as unsaved again.
+    if (!this.#config.appendOnly && holds(this.#directories.subject, AOF)) this.#savedIn = [];
+  }
+
+  #restoreWhileRunning(): void {
+    const backup = this.#pick(this.#backups) as Backup | undefined;
+    if (backup === undefined || !SIDES.every((side) => holds(backup[side], RDB))) return;
+    const own = contentsOf(this.#directories.subject)[RDB];
+    const [program, command] = this.#pick(Object.entries(RESTORES));
+    this.#onBothSides(`restore by ${program} while running`, (side) => command(backup[side], RDB));
+    this.#replaced = { own, put: contentsOf(this.#directories.subject)[RDB] };
+  }
+
   async #end({ oracle, subject }: Pair<Server>): Promise<void> {
     const data = await dataOf(subject);
     const how = this.#pick(["SIGTERM", "SIGTERM", "SIGKILL", "SIGKILL", "NOSAVE"] as const);
@@ -250,13 +276,16 @@ export class Sequence {
     if (!this.#isKvnode || !persists(this.#config)) return;
     const { appendOnly } = this.#config;
     this.#isSettled = how !== "SIGKILL" || this.#savedIn.length > 0;
+    const contents = contentsOf(this.#directories.subject);
+    const replaced = this.#replaced;
+    if (replaced !== undefined && contents[RDB] === replaced.put) contents[RDB] = replaced.own;
     this.#last = {
       data,
       appendOnly,
       savedIn: this.#savedIn,
       hasUnsavedWrites: this.#hasWritten && this.#savedIn.length === 0,
       isDiscarded: how === "NOSAVE" && !appendOnly,
-      contents: contentsOf(this.#directories.subject),
+      contents,
     };
   }
 
