@@ -2,14 +2,13 @@
 import { bytesOfKey } from "#base/binary-keys.ts";
 import { roundBytes } from "#base/bytes.ts";
 import { nearestPolicy } from "#base/eviction.ts";
-import { runAtOnce } from "#base/scheduling/time-slice.ts";
 import { toByteString } from "#base/utf8.ts";
 import { unquoted } from "#base/value-bytes.ts";
 import { memberFromJson } from "#core/entries/collections/member-json.ts";
 import { CONTAINER_BYTES_MIN } from "#server/config/max-memory.ts";
 import { DiskSizes } from "#server/redis-files/disk-sizes.ts";
 import { memoryOf } from "#server/redis-files/load-sizes.ts";
-import { RdbWriter } from "#server/redis-files/rdb/write.ts";
+import { RdbFileSize } from "#server/redis-files/rdb/file-size.ts";
 import type { MembersRecord, StringRecord } from "#server/redis-files/records.ts";
 import { diskFor, isFullCache, limitsFor } from "#server/redis-server/files/load-limits.ts";
 import { printNote } from "../../io/output.ts";
@@ -31,14 +30,7 @@ export class SwitchCheck implements KeySink {
   readonly #info: string;
   readonly #disk = new DiskSizes();
   /** INFO lacks the size of Redis's RDB file, so the keys are encoded to find it. */
-  readonly #rdb = new RdbWriter({
-    dialect: "redis",
-    compresses: true,
-    write: ({ length }) => {
-      this.#rdbBytes += length;
-    },
-  });
-  #rdbBytes = 0;
+  readonly #rdb = new RdbFileSize();
   #bytes = 0;
 
   /** `info` is Redis's reply to INFO, or empty. */
@@ -66,9 +58,7 @@ export class SwitchCheck implements KeySink {
   #add(record: StringRecord | MembersRecord): void {
     this.#bytes += memoryOf(record);
     this.#disk.add(record);
-    // The size of a large collection is not known yet, so each part counts as a collection.
-    this.#rdb.add(record.kind === "string" ? record : { ...record, isFirst: true, isLast: true });
-    if (this.#rdb.isFull) runAtOnce(this.#rdb.flush());
+    this.#rdb.add(record);
   }
 
   async remove(): Promise<void> {}
@@ -102,10 +92,9 @@ export class SwitchCheck implements KeySink {
   }
 
   #neededDisk(): number {
-    this.#rdb.end();
     const appendOnly = this.#field("aof_enabled") === "1";
     const aofBytes = appendOnly ? Number(this.#field("aof_current_size") ?? 0) : 0;
-    const rdbBytes = this.#rdbBytes;
+    const rdbBytes = this.#rdb.end();
     const sizes = { loadedBytes: aofBytes || rdbBytes, allBytes: aofBytes + rdbBytes };
     return diskFor(this.#disk, { ...sizes, appendOnly, compresses: true });
   }
