@@ -29,7 +29,7 @@ const ALLOWED = [
   "core/engine/eviction.ts",
   "core/engine/expiry.ts",
   "core/engine/flush/",
-  "core/engine/memory-guard.ts",
+  "core/engine/growth.ts",
   "core/replication/group/group-cache.ts",
   "core/routing/prefixes/delete-batch.ts",
   // These read an earlier moment, and apply the marks of that moment.

@@ -386,7 +386,7 @@ test("a file stays known if it is touched, linked, copied or given another mode"
   expect(isMarked(node.directory)).toBeFalse();
 });
 
-test("unchanged files are not read, and a stalled disk holds up no client and no stop", async () => {
+test("unchanged files are not read, and a stalled disk holds up no client or stop", async () => {
   await using node = await saved(APPEND_ONLY, "SET b 1");
   const calls = [spyOn(promises, "open"), spyOn(fs, "statSync"), spyOn(fs, "readFileSync")];
   await node.operate("chmod 640 dump.rdb && ln dump.rdb link");
@@ -401,7 +401,7 @@ test("unchanged files are not read, and a stalled disk holds up no client and no
   expect(keysIn(node.directory)).toBe("abc");
 });
 
-test("a file that can't be checked, or a pipe in its place, does not count as removed", async () => {
+test("an unreadable file, or a pipe in its place, does not count as removed", async () => {
   await using node = await saved([], "SET b 1");
   const failure = Object.assign(new Error("failed"), { code: "EIO", syscall: "stat" });
   const stat = spyOn(promises, "stat").mockRejectedValue(failure);
