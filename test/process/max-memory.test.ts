@@ -73,6 +73,17 @@ test("a full node refuses growth in every API, and nothing else", async () => {
   await expectRoomAfterDeletes(node);
 });
 
+test("new TTLs for many large strings exceed a MULTI, and divide a pipeline", async () => {
+  const node = await nodes.alone({ MAX_MEMORY: "256MiB" });
+  using wire = dial(node);
+  const keys = times(64, (at) => `k${at}`);
+  for (const key of keys) expect(await wire.ask(["SET", key, "v".repeat(MIB)])).toBe(OK);
+  const expires = keys.map((key) => `EXPIRE ${key} 1000`);
+  expect((await wire.pipelined(["MULTI", ...expires, "EXEC"])).at(-1)).toContain("split it");
+  expect(await wire.ask("TTL k0")).toBe(":-1\r\n");
+  expect(await wire.pipelined(expires)).toEqual(keys.map(() => ":1\r\n"));
+});
+
 test("workers at a follower drain the queue that has filled the group", async () => {
   const { leader, follower } = await nodes.pair(SMALL);
   using wire = dial(follower);

@@ -41,6 +41,8 @@ const WRITTEN_BYTES_MAX = 88 * 1024 ** 2;
 const FRAMING_BYTES = 24;
 /** The memory of a member that a command holds, and of an entry until it is sent and stored. */
 const MEMORY = { perRead: 160, perMember: 1_024, perKey: 640, perWrittenByte: 3 };
+/** A stored value that is written again is also decoded, and its old entry becomes garbage. */
+const MEMORY_PER_COPIED_BYTE = 3;
 /** What a lookup counts toward the members that are examined. Each member of a chunk counts 1. */
 export const LOOKUP_COST = 4;
 /** About the size of a member's key. */
@@ -83,6 +85,8 @@ export class Work {
   #keysWritten = 0;
   #membersChanged = 0;
   #scannedBytes = 0;
+  #copiedBytes = 0;
+  #hasCopied = false;
   #touchedBytes = 0;
   #touchedBytesMax = BATCH_TOUCHED_BYTES_MAX;
   #digits = 0;
@@ -235,6 +239,18 @@ export class Work {
     madeProgress(Math.ceil(bytes / STEP_BYTES));
   }
 
+  /**
+   * Counts a stored value that the request has written again, although it has not sent it. The
+   * first one always passes, so that the largest value can get a TTL even in a full node.
+   */
+  copied(bytes: number): void {
+    if (this.#hasCopied) {
+      this.#copiedBytes += bytes;
+      this.checkMemory();
+    }
+    this.#hasCopied = true;
+  }
+
   foundKey(key: string): void {
     if (this.#step()) this.#see("keys", "", key);
   }
@@ -274,7 +290,8 @@ export class Work {
       MEMORY.perRead * (this.membersHeld + furtherReads) +
       MEMORY.perMember * this.#membersChanged +
       MEMORY.perKey * this.#keysWritten +
-      MEMORY.perWrittenByte * this.writtenBytes
+      MEMORY.perWrittenByte * this.writtenBytes +
+      MEMORY_PER_COPIED_BYTE * this.#copiedBytes
     );
   }
 

@@ -21,7 +21,7 @@ export interface Change {
   readonly text: string;
   readonly database: number;
   readonly commands: readonly Words[];
-  /** It is a flush of more keys than a transaction may write. */
+  /** It writes more than a transaction may. */
   readonly needsOwnRequest?: boolean;
 }
 
@@ -30,6 +30,7 @@ type Draw = (keyspace: Keyspace, random: Random) => Change | undefined;
 
 /** Below what one request may write in a full node; see docs/reference/limits.md. */
 const ATOMIC_ENTRIES_MAX = 50_000;
+const ATOMIC_COPIED_BYTES_MAX = 10 * 1024 ** 2;
 /** These keep a sequence quick. */
 const RENAMED_KEYS_MAX = 2_000;
 const ADDED_MEMBERS_MAX = 5_000;
@@ -131,10 +132,16 @@ export function flush(database: number | undefined, keyspace: Keyspace, random: 
   };
 }
 
+/** A new TTL or name may write a string again. */
+function copiesTooMuch(series: Series): boolean {
+  return series.type === "string" && bytesOf(series) > ATOMIC_COPIED_BYTES_MAX;
+}
+
 export function expire(series: Series, keyspace: Keyspace, ttlMs: number): Change {
   const commands = keysOf(series).map((key) => ["PEXPIRE", key, `${ttlMs}`]);
   keyspace.remove(series);
-  return changeOf(`expire in ${ttlMs} ms`, series, commands);
+  const change = changeOf(`expire in ${ttlMs} ms`, series, commands);
+  return { ...change, needsOwnRequest: copiesTooMuch(series) };
 }
 
 /** Lets a change choose one of the live series. */
@@ -204,7 +211,8 @@ export const CHANGES: typeof REMOVALS = {
       keyspace.remove(series);
       keyspace.put(renamed);
       const verb = `rename to ${old ? describeSeries(old) : renamed.name}:`;
-      return changeOf(verb, series, [...deletes, ...renames]);
+      const change = changeOf(verb, series, [...deletes, ...renames]);
+      return { ...change, needsOwnRequest: copiesTooMuch(series) };
     }),
   },
 };

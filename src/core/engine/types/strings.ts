@@ -147,6 +147,7 @@ function inChunks(view: View, item: Item): PresentValue | undefined {
   const stored = item.type === undefined ? view.storedBytes(item.key) : wholeOf(view, item).value;
   const id = newId(view);
   view.putChunk(chunkKey(id, 0), sliceOf(stored, 0, valueBytes));
+  view.work.copied(valueBytes);
   return { value: chunksMetadata(id, valueBytes, item.type, valueBytes), type: "chunks" };
 }
 

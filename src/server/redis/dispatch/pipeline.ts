@@ -13,7 +13,7 @@ import {
 import { mayWrite } from "#core/engine/operations/table.ts";
 import { commandOf } from "../commands/table/table.ts";
 import { argumentBytesOf, type Part, sharesOf } from "../commands/toolkit/plans.ts";
-import { errorReply } from "../resp/errors.ts";
+import { errorReply, exceedsLimit } from "../resp/errors.ts";
 import type { Args, Parser } from "../resp/parser.ts";
 import { joined, type Reply } from "../resp/reply.ts";
 import type { Client } from "../session/client.ts";
@@ -30,7 +30,7 @@ const BYTES_MAX = 256 * 1024;
  * round trip, which can be slower than new ones arrive, so that the backlog would never clear.
  */
 const SCRIPTS_MAX = 40;
-/** A pipeline that reads too many bytes is divided into this many. */
+/** A pipeline that exceeds a limit is divided into this many. */
 const DIVISOR = 4;
 
 /** For each command of a refused pipeline, how many parts one that starts with it may have. */
@@ -121,8 +121,9 @@ export class Pipeline implements Part {
 
   replyToError(error: unknown): Reply | Promise<Reply> {
     if (!mayPassAlone(error)) return this.#fail(error);
-    // Dividing after any other refusal would run an endless script several more times.
-    const partsMax = isTouchesTooMuch(error) ? Math.ceil(this.#parts.length / DIVISOR) : 0;
+    // Dividing after any other limit would run an endless script several more times.
+    const divides = this.#scripts === 0 ? exceedsLimit(error) : isTouchesTooMuch(error);
+    const partsMax = divides ? Math.ceil(this.#parts.length / DIVISOR) : 0;
     for (const args of this.#commands) partsMaxFrom.set(args, partsMax);
     this.#client.server.counts.commands -= this.#commands.length;
     this.#putBack(0);

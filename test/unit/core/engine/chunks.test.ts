@@ -40,6 +40,16 @@ test("a full group converts a string and changes it, but does not extend it", as
   await expect(change("a", TEXT)).rejects.toMatchObject({ code: "out_of_memory" });
 });
 
+test("a request converts further strings only while its memory lasts", async () => {
+  const { leader } = leaderWith("a", "b", "c");
+  const renew = (...keys: string[]) =>
+    leader.finish(leader.redis(...keys.map((key) => ({ ...RENEW, key }))));
+  Object.assign(leader, { workBytesMax: 10 * SIZE });
+  await expect(renew("a", "b", "c")).rejects.toMatchObject({ code: "too_large" });
+  await renew("a", "b");
+  await renew("a", "b", "c");
+});
+
 test("the first new TTL or name writes one chunk, and no later one any", async () => {
   const { leader, change } = leaderWith("a");
   const written = () => leader.batches.at(-1)?.filter(({ key }) => isChunkKey(key)).length;
