@@ -35,6 +35,8 @@ export class LeaderClock implements Downtime {
   #storedTotalMs = 0;
   /** The last report of each other node, by incarnation, so that no node counts twice. */
   readonly #others = new Map<string, Received>();
+  /** The incarnations of the other nodes that have answered, with or without a report. */
+  readonly #answered = new Set<string>();
   #own: Received | undefined;
   #members = 1;
   /** The metadata that the leader inherited, while it waits for reports. */
@@ -65,9 +67,10 @@ export class LeaderClock implements Downtime {
     const { clock: report, voteState } = message;
     const isMember =
       message.type === "vote" || message.identity?.groupId === record.identity?.groupId;
-    if (report !== undefined && isMember && voteState.incarnation !== record.incarnation) {
+    if (!isMember || voteState.incarnation === record.incarnation) return;
+    this.#answered.add(voteState.incarnation);
+    if (report !== undefined)
       this.#others.set(voteState.incarnation, { report, atMs: this.#nowMs });
-    }
   }
 
   /** Takes this node's report, before the voters' metadata entry replaces its own. */
@@ -98,8 +101,7 @@ export class LeaderClock implements Downtime {
     }
     this.#inherited = metadata;
     if (this.fixedOrigin === undefined && this.#decide()) return true;
-    // No other report can arrive.
-    if (members <= 1) this.#giveUp();
+    if (this.#haveAllAnswered) this.#giveUp();
     return false;
   }
 
@@ -109,7 +111,10 @@ export class LeaderClock implements Downtime {
    */
   joined(message: AnswerMessage): boolean {
     this.receive(message);
-    return this.#inherited === undefined ? this.#host.replica.hasExpiringKeys : this.#decide();
+    if (this.#inherited === undefined) return this.#host.replica.hasExpiringKeys;
+    if (this.#decide()) return true;
+    if (this.#haveAllAnswered) this.#giveUp();
+    return this.#haveAllAnswered;
   }
 
   /** Called periodically. Returns whether the leader still waits for reports. */
@@ -155,6 +160,11 @@ export class LeaderClock implements Downtime {
     clock.confirm(downtimeMs);
     options.logger.info("clock.advanced", { downtimeMs, reports: reports.length, largestMs });
     return true;
+  }
+
+  /** No other report can arrive then, and keys with a TTL are unreadable during a wait. */
+  get #haveAllAnswered(): boolean {
+    return this.#answered.size + 1 >= this.#members;
   }
 
   #giveUp(): void {

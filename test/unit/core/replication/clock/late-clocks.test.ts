@@ -2,7 +2,7 @@
 import { describe, expect, test } from "bun:test";
 import { keptStorages } from "../../../../support/in-process/kept-storages.ts";
 import { startPartitioned } from "../../../../support/in-process/memory-partitioned.ts";
-import { HOUR_MS, MINUTE_MS, restartableGroups, YEAR_MS } from "./restartable-group.ts";
+import { HOUR_MS, MINUTE_MS, restartableGroups, shownAt, YEAR_MS } from "./restartable-group.ts";
 
 const startGroup = restartableGroups();
 const newStorages = keptStorages();
@@ -62,12 +62,12 @@ describe.each([1, 3])("with the same wall clock on %d nodes", (nodes) => {
   });
 });
 
-test("a node without peers serves its keys as soon as it leads after a late boot", async () => {
-  const group = await startGroup(0, 0);
+test.each([1, 3])("after a late boot, the leader of %d serves at once", async (nodes) => {
+  const group = await startGroup(nodes - 1, Math.floor(nodes / 2));
   await group.switchOff(0);
-  group.leader.wallAheadMs = -YEAR_MS;
+  for (const member of group.members) member.wallAheadMs = -YEAR_MS;
   await group.switchOn();
-  expect(group.shown("long")).toEqual([100]);
+  expect(shownAt(group.leader, "long")).toBe(100);
   expect(group.events).toContain("clock.unconfirmed");
 });
 
