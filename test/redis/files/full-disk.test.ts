@@ -139,7 +139,8 @@ describe.if(hasPrivateVolumes())("while another program has filled the disk", ()
       expect(await (await http(`/kv/string?level=${level}`)).text()).toContain("new");
     }
     expect(await (await http("/backup?level=local")).text()).toContain('"string"');
-    const statuses = { "/health": 200, "/ready": 503, "/backup": 503, "/watch": 503 };
+    const watches = { "/backup": 503, "/watch": 503, "/kv/absent?wait=1s": 503 };
+    const statuses = { "/health": 200, "/ready": 503, ...watches };
     for (const [path, status] of Object.entries(statuses)) {
       expect([path, (await http(path)).status]).toEqual([path, status]);
     }

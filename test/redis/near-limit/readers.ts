@@ -183,7 +183,12 @@ export const READERS: Record<string, Reader> = {
   scripts: { weight: 2, read: compareAtProbes((key) => [["EVAL", PROBING_SCRIPT, "1", key, key]]) },
   "HTTP reads": { weight: 1, read: (reading) => compareOverHttp("level=linearizable", reading) },
   "local reads": { weight: 1, isLocal: true, read: (it) => compareOverHttp("level=local", it) },
-  "waiting reads": { weight: 3, isLocal: true, read: (it) => compareOverHttp("wait=20ms", it) },
+  "waiting reads": {
+    weight: 3,
+    isLocal: true,
+    needsDisk: true,
+    read: (it) => compareOverHttp("wait=20ms", it),
+  },
   KEYS: {
     weight: 1,
     read: (it) =>

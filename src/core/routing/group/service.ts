@@ -134,7 +134,8 @@ function groupRanges({ group, clock }: Node, topology: GroupTopology): Ranges {
 
 /** A watcher keeps its state across a crash, so it must not see what a crash can undo. */
 function watchesNeedDisk(failure: Error): KvError {
-  const advice = "Until then, this node starts no watch, and only a backup with level=local.";
+  const advice =
+    "Until then, this node starts no watch or read with wait, and only a backup with level=local.";
   return new KvError({ code: "storage_failed", message: `${failure.message} ${advice}` });
 }
 
