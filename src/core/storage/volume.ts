@@ -20,10 +20,16 @@ export function lacksInodes(directory: string): boolean {
   return volume !== undefined && volume.files > 0 && volume.ffree === 0;
 }
 
-/** How much other files may take beside the reserve of this data directory. It may be negative. */
-export function spareBytesIn(directory: string): number {
+/**
+ * How much other files may take beside the reserve of this data directory. It may be negative.
+ * `usedBytes` is the part of the database that holds data, if the caller knows it.
+ */
+export function spareBytesIn(directory: string, usedBytes = Number.POSITIVE_INFINITY): number {
   const databaseBytes = attempt(() => statSync(join(directory, DATABASE_FILE)).size) ?? 0;
-  return freeBytesIn(directory) - reserveFor(databaseBytes);
+  const reserveBytes = reserveFor(Math.min(databaseBytes, usedBytes));
+  // Free pages can hold rows, but no log, so they stand in for at most half of the reserve.
+  const freePageBytes = Math.max(0, databaseBytes - usedBytes);
+  return freeBytesIn(directory) - reserveBytes + Math.min(freePageBytes, reserveBytes / 2);
 }
 
 /** The same for files that only save time, and so must never slow or refuse a write. */

@@ -89,6 +89,18 @@ describe.if(hasPrivateVolumes())("on a small volume", () => {
     expect(readRdbFile(dumpOn(volume)).records.length).toBe(0);
   });
 
+  test("the reserve that a save leaves follows the data, and not the file's size", async () => {
+    using volume = await volumeWith(0, 32);
+    await using node = await start(volume.path, ["--save", "3600 1"], on(volume));
+    const keys: string[] = [];
+    const set = () => node.ask(`SET ${keys.at(-1)} ${"x".repeat(PAGE_BYTES)}`).catch(String);
+    do keys.push(`page:${keys.length}`);
+    while ((await set()) === "OK");
+    await node.ask(`DEL ${keys.slice(120).join(" ")}`);
+    await node.untilPrinted("storage.uncompacted");
+    expect(await node.ask("SAVE")).toBe("OK");
+  });
+
   test.if(LONG_SUITE)(
     "a disk that fills during a load ends it with the room that it needs",
     async () => {

@@ -14,19 +14,18 @@ export function reportedFreeBytes(directory: string): number {
   return freeBytesIn(directory) || Number.POSITIVE_INFINITY;
 }
 
-/** It may be negative. A node in memory has no reserve. */
-export function roomBeside(files: FileSettings): number {
+/** It may be negative. A node in memory has no reserve. See `spareBytesIn` for `usedBytes`. */
+export function roomBeside(files: FileSettings, usedBytes?: number): number {
   const data = join(files.directory, DATA_FOLDER);
   const isGuarded = persists(files) && Number.isFinite(reportedFreeBytes(data));
-  return isGuarded ? spareBytesIn(data) - MARGIN_BYTES : Number.POSITIVE_INFINITY;
+  return isGuarded ? spareBytesIn(data, usedBytes) - MARGIN_BYTES : Number.POSITIVE_INFINITY;
 }
 
-/** `what` begins a sentence. */
-export function noRoomFor(what: string, bytes: number, files: FileSettings): SaveError {
+export function noRoomToSave(bytes: number, roomBytes: number, files: FileSettings): SaveError {
   // Another program may have freed its room again.
-  const lackingBytes = Math.max(MARGIN_BYTES, bytes - roomBeside(files));
+  const lackingBytes = Math.max(MARGIN_BYTES, bytes - roomBytes);
   return new SaveError(
-    `${what} takes ${roundBytes(bytes)} in ${files.directory}, where the disk is full but for ` +
+    `A save takes ${roundBytes(bytes)} in ${files.directory}, where the disk is full but for ` +
       `the room that the node keeps to delete keys; free at least ${roundBytes(lackingBytes)}.`,
   );
 }

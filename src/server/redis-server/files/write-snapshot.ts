@@ -11,7 +11,7 @@ import type { Values } from "../config/read.ts";
 import type { FileSettings } from "../file-settings.ts";
 import { disk } from "./disk.ts";
 import { SaveError } from "./errors.ts";
-import { noRoomFor, roomBeside } from "./room.ts";
+import { noRoomToSave, roomBeside } from "./room.ts";
 
 const WRITE_BYTES = 1024 * 1024;
 /** One sync of a large file at the end could delay the syncs of the clients' writes. */
@@ -47,9 +47,10 @@ export async function writeSnapshot(
     chunks.push(chunk);
     encoded += chunk.length;
   };
+  const roomBytes = () => roomBeside(options.files, node.disk.room?.status?.usedBytes);
   async function flush(): Promise<void> {
     const addedBytes = files.length * (encoded - written);
-    if (fits && encoded > SMALL_BYTES && addedBytes > roomBeside(options.files)) {
+    if (fits && encoded > SMALL_BYTES && addedBytes > roomBytes()) {
       // The rest is only measured, so that the error can say how much room is lacking.
       fits = false;
       for (const path of paths) await disk.truncate(path, 0);
@@ -69,7 +70,7 @@ export async function writeSnapshot(
   const encoding = { node, garbage, signal, isUrgent, dialect, loadedVersion, auxiliary };
   const { header } = await encodeSnapshot(snapshot, { ...encoding, compresses, write, afterStep });
   await flush();
-  if (!fits) throw noRoomFor("A save", files.length * written, options.files);
+  if (!fits) throw noRoomToSave(files.length * written, roomBytes(), options.files);
   if (header !== undefined) await writeAll(files, [header], 0);
   return written;
 }
