@@ -285,7 +285,7 @@ export const READERS: Record<string, Reader> = {
     weight: 2,
     isSave: true,
     async read({ servers, keyspace, node }) {
-      await runCommands(node.redisPort, [["SAVE"]]);
+      await servers.save(node, "SAVE");
       await expectRdb("a save", copyOfSave(servers, node), { servers, keyspace });
     },
   },

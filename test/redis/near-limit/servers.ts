@@ -169,6 +169,18 @@ export class Servers implements AsyncDisposable {
     this.#nodes = [leader, ...this.#fleet.without(leader).places];
   }
 
+  /** As in Redis, a move of the clock can trigger a save rule, whose save must end first. */
+  async save({ redisPort }: Place, command: "SAVE" | "BGSAVE SCHEDULE"): Promise<void> {
+    const { persistence, hasClock } = this.setup;
+    const mayBeSaving = persistence === "save rules" && hasClock;
+    using wire = new Wire(redisPort);
+    const tryToSave = async () => {
+      const reply = await wire.ask(command);
+      return mayBeSaving && reply.includes("save already in progress") ? undefined : reply;
+    };
+    expect(await waitUntil(tryToSave, { what: "the rule's save to end" })).toStartWith("+");
+  }
+
   /** A watch, a local read and `INFO` show only what their own node has received. */
   async untilReplicated(): Promise<void> {
     if (this.setup.isGroup) await untilReplicated(this.#nodes);

@@ -115,7 +115,7 @@ async function saveInBackground(sequence: Sequence): Promise<void> {
   const node = sequence.drawNode("BGSAVE, during the next change");
   // With persistence, a node also saves by itself, which may delay this save or overwrite it.
   const isOnlySave = setup.persistence === "no persistence";
-  await runCommands(node.redisPort, [["BGSAVE", "SCHEDULE"]]);
+  await servers.save(node, "BGSAVE SCHEDULE");
   const digest = isOnlySave && (await servers.redis.ask("DEBUG DIGEST"));
   await change(sequence);
   const field = (name: string) => infoAt(node.redisPort, "persistence", name);
