@@ -21,7 +21,11 @@ import { itemsIn } from "./watcher.ts";
 
 type Compared = Pick<Sequence, "servers" | "keyspace">;
 
+/** What is left of the node's volume. */
+export type DiskRoom = "ample" | "reserve" | "none";
+
 export interface Reading extends Compared {
+  readonly room?: DiskRoom;
   readonly node: Place;
   /** Recently changed keys come first. */
   readonly probes: readonly Probe[];
@@ -175,10 +179,13 @@ export const READERS: Record<string, Reader> = {
   },
   "blocking reads": {
     weight: 2,
-    read: compareAtProbes(
-      (key) => [`BLMOVE ${key} ${key} LEFT RIGHT 0.005`, `XREAD COUNT 2 BLOCK 5 STREAMS ${key} 0`],
-      WAITING_PROBES,
-    ),
+    read(reading) {
+      // BLMOVE is a write, which Redis too refuses on a full disk.
+      const moveOf = (key: string) =>
+        reading.room === "none" ? [] : [`BLMOVE ${key} ${key} LEFT RIGHT 0.005`];
+      const linesOf = (key: string) => [...moveOf(key), `XREAD COUNT 2 BLOCK 5 STREAMS ${key} 0`];
+      return compareAtProbes(linesOf, WAITING_PROBES)(reading);
+    },
   },
   scripts: { weight: 2, read: compareAtProbes((key) => [["EVAL", PROBING_SCRIPT, "1", key, key]]) },
   "HTTP reads": { weight: 1, read: (reading) => compareOverHttp("level=linearizable", reading) },

@@ -9,7 +9,7 @@ import { CHANGES, drawLive, drawPlace, expire, REMOVALS, store } from "./changes
 import { untilDeleted } from "./expiries.ts";
 import { DATABASES } from "./keyspace.ts";
 import { expectOutline, outlineAt } from "./outlines.ts";
-import { copyOfSave, expectRdb, READERS, type Reader } from "./readers.ts";
+import { copyOfSave, type DiskRoom, expectRdb, READERS, type Reader } from "./readers.ts";
 import { batchesOf } from "./requests.ts";
 import type { Sequence } from "./sequence.ts";
 import { drawSeries, type Series } from "./series.ts";
@@ -34,15 +34,16 @@ async function change(sequence: Sequence): Promise<void> {
   await sequence.change(CHANGES, pick(sequence.random, [1, 1, 1, 2, 3]));
 }
 
-export async function read(sequence: Sequence, isAllowed = (_: Reader) => true): Promise<void> {
+export async function read(sequence: Sequence, room: DiskRoom = "ample"): Promise<void> {
   const { servers, keyspace, random, setup } = sequence;
-  const isPossible = (it: Reader) => isAllowed(it) && !(it.isSave && setup.isGroup);
+  const maySave = room === "ample" && !setup.isGroup;
+  const isPossible = (it: Reader) => (maySave || !it.isSave) && !(it.needsDisk && room === "none");
   const [name, reader] = sequence.draw(READERS, isPossible);
   const node = sequence.drawNode(`read by ${name}`);
   const database = keyspace.recent.at(-1)?.database ?? 0;
   if (reader.isCopy) sequence.release("stalled");
   if (reader.isLocal) await servers.untilReplicated();
-  await reader.read({ servers, keyspace, node, database, probes: keyspace.probes(random) });
+  await reader.read({ servers, keyspace, node, database, room, probes: keyspace.probes(random) });
 }
 
 export async function compareAll(sequence: Sequence): Promise<void> {

@@ -8,7 +8,7 @@ import { type Attempt, Attempts, NAMES_DISK } from "./attempts.ts";
 import { describeSeries, drawLive, drawPlace } from "./changes.ts";
 import { moveClock } from "./clock-steps.ts";
 import { expectSameExpired } from "./expiries.ts";
-import type { Reader } from "./readers.ts";
+import type { DiskRoom } from "./readers.ts";
 import type { Sequence } from "./sequence.ts";
 import { drawSeries, type Series } from "./series.ts";
 import { MIB, ROOMY_MAXMEMORY, VOLUME_BYTES } from "./setup.ts";
@@ -49,13 +49,12 @@ async function during<T>(situation: string, check: Promise<T>): Promise<T> {
   });
 }
 
-function readWhileFull(sequence: Sequence, attempts: Attempts, { hasReserve = false } = {}) {
-  const isAllowed = ({ isSave, needsDisk }: Reader) => !isSave && (hasReserve || !needsDisk);
+function readWhileFull(sequence: Sequence, attempts: Attempts, room: DiskRoom = "none") {
   const { servers, random } = sequence;
   const readAll = async () => {
     await servers.expectSameReplies(servers.nodes[0]!, [["PING"]]);
     await attempts.resolve();
-    for (let left = between(random, 1, 2); left > 0; left--) await read(sequence, isAllowed);
+    for (let left = between(random, 1, 2); left > 0; left--) await read(sequence, room);
   };
   return during("a read on a full volume", readAll());
 }
@@ -95,7 +94,7 @@ async function fillByWrites(sequence: Sequence): Promise<void> {
   const series = drawExcess(sequence, 1.5 * VOLUME_BYTES);
   const error = await attempt(sequence, attempts, { series, action: "create" });
   expect(error, "the error of a write that exceeds the volume").toMatch(NAMES_DISK);
-  if (chance(random, 1 / 2)) await readWhileFull(sequence, attempts, { hasReserve: true });
+  if (chance(random, 1 / 2)) await readWhileFull(sequence, attempts, "reserve");
   if (chance(random, 1 / 3)) {
     await during("a restart on a volume that the node has filled", restart(sequence));
     await attempts.resolve();
