@@ -52,14 +52,23 @@ export class Recovery {
 
   /** Waits until all replicas are in place and equal, and no extra ones remain. */
   untilInPlace(): void {
+    const timeoutMs = IN_PLACE_MS + this.#copyingMs();
     let wrong: string | undefined;
     const inPlace = this.#world.pollUntil(() => {
       wrong = findMisplaced(this.#world);
       return wrong === undefined;
-    }, IN_PLACE_MS);
+    }, timeoutMs);
     if (!inPlace) {
-      this.#world.broken("placement", `after ${IN_PLACE_MS} ms: ${wrong}`);
+      this.#world.broken("placement", `after ${timeoutMs} ms: ${wrong}`);
     }
+  }
+
+  /** How long the run's limit on rebalancing takes to let one copy of each partition through. */
+  #copyingMs(): number {
+    const { parameters, processes } = this.#world;
+    const groups = processes.flatMap(({ worker }) => [...worker.node.groups.values()]);
+    const bytes = groups.reduce((sum, it) => sum + (it.leader ? it.replica.bytes : 0), 0);
+    return Math.ceil((1_000 * bytes) / parameters.rebalanceBytesPerSecond);
   }
 
   /** Checks that no primary is replaced any more, for longer than it takes to miss a worker. */
