@@ -2,10 +2,10 @@
 import { expect, test } from "bun:test";
 import { join } from "node:path";
 import { dial, redisNodes } from "../redis/nodes.ts";
+import { hasMovableClock, MovableClock } from "../support/faults/movable-clock.ts";
 import { call } from "../support/http/call.ts";
 import { logged } from "../support/processes/guarded-nodes.ts";
-import { type GroupNode, runKvnode, stopAll } from "../support/processes/kvnode-process.ts";
-import { has } from "../support/runner/needs.ts";
+import { type GroupNode, stopAll } from "../support/processes/kvnode-process.ts";
 import { FULL_SUITE } from "../support/runner/tier.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
 
@@ -90,18 +90,12 @@ test.if(FULL_SUITE)("sessions expire while a partitioned cluster is off", async 
   await stopAll(restarted, "SIGKILL");
 });
 
-/** The settings with which a process sees a wall clock that is a year ahead. */
-async function yearAhead() {
-  const { stdout } = await runKvnode(["LD_PRELOAD"], {
-    command: ["faketime", "-f", "+0", "printenv"],
-  });
-  return { LD_PRELOAD: stdout.trim(), FAKETIME: "+1y", FAKETIME_DONT_FAKE_MONOTONIC: "1" };
-}
-
-test.if(FULL_SUITE && has("faketime"))("a leader's wrong clock expires nothing", async () => {
+test.if(FULL_SUITE && hasMovableClock())("a leader's wrong clock expires nothing", async () => {
+  using clock = new MovableClock();
+  clock.setOffset(365 * 24 * HOUR_MS);
   const group = await nodes.group(onDisk);
   await writeAndSwitchOff(group, group[0]);
-  const leader = nodes.start({ ...group[0].env, ...(await yearAhead()) });
+  const leader = nodes.start({ ...group[0].env, ...clock.env });
   const status = async () => (await call("GET", `${leader.url}/kv/long`)).status;
   expect(await waitUntil(status, { what: "a response" })).toBe(503);
   using redis = dial(leader);

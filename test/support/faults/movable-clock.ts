@@ -2,10 +2,13 @@
  * A wall clock that a test moves while real processes run, or between their starts. It uses
  * libfaketime, and leaves their monotonic clock alone.
  */
-import { mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdtempSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { attempt } from "#base/attempt.ts";
 import { has, hasLinux } from "../runner/needs.ts";
 import { FAST_ROOT } from "../runner/temporary-directory.ts";
+
+const SHARED_MEMORY = "/dev/shm";
 
 export function hasMovableClock(): boolean {
   return hasLinux("LD_PRELOAD") && has("faketime");
@@ -13,8 +16,21 @@ export function hasMovableClock(): boolean {
 
 /** The path of the library for programs with threads, which differs between systems. */
 function libraryPath(): string {
-  const { stdout } = Bun.spawnSync(["faketime", "-m", "-f", "+0", "printenv", "LD_PRELOAD"]);
-  return stdout.toString().trim();
+  const run = Bun.spawnSync(["faketime", "-m", "-f", "+0", "printenv", "LD_PRELOAD"]);
+  if (!run.success) throw new Error(`Cannot find libfaketime: ${run.stderr}`);
+  return run.stdout.toString().trim();
+}
+
+/**
+ * A killed process leaves the library's shared memory behind. `faketime` fails if it later gets the
+ * same process ID.
+ */
+function removeLeftovers(): void {
+  for (const name of readdirSync(SHARED_MEMORY)) {
+    const [, pid] = /^(?:sem\.faketime_sem|faketime_shm)_(\d+)$/.exec(name) ?? [];
+    if (pid === undefined || existsSync(`/proc/${pid}`)) continue;
+    attempt(() => rmSync(join(SHARED_MEMORY, name)));
+  }
 }
 
 export class MovableClock implements Disposable {
@@ -25,6 +41,7 @@ export class MovableClock implements Disposable {
   #offsetMs = 0;
 
   constructor() {
+    removeLeftovers();
     this.env = {
       LD_PRELOAD: libraryPath(),
       FAKETIME_TIMESTAMP_FILE: this.#file,
@@ -63,5 +80,6 @@ export class MovableClock implements Disposable {
 
   [Symbol.dispose](): void {
     rmSync(this.#directory, { recursive: true });
+    removeLeftovers();
   }
 }
