@@ -95,7 +95,7 @@ describe("a group", () => {
       errorstat_OOM: "count=1",
     });
     const { stdout, stderr } = await status(leader);
-    expect(stdout).toMatch(/^leader +100% of 128 MiB .* 0 +1 +no disk /m);
+    expect(stdout).toMatch(/^leader +100% of 128 MiB .* 0 +1 +- +no disk /m);
     expect(stdout.split("\n").filter(({ length }) => length > 100)).toEqual([]);
     expect(stderr).toContain("MAX_MEMORY is reached, so writes that add data are refused.");
     const json = JSON.parse((await status(leader, "--json")).stdout);
