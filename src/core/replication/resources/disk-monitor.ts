@@ -40,6 +40,8 @@ export interface DiskMonitorOptions {
 /** See disk-room.ts. */
 interface Room extends DiskPressure {
   readonly status: DiskRoomStatus | undefined;
+  /** Unlike `status`, this is never older than the size of the database file. */
+  measureUsedBytes(): number | undefined;
   tick(): void;
 }
 

@@ -77,6 +77,10 @@ export class DiskRoom implements DiskPressure, Participant {
     };
   }
 
+  measureUsedBytes(): number | undefined {
+    return this.#space.measure()?.dataBytes;
+  }
+
   fits(cost: DiskCost, share: number): boolean {
     if (this.#roomAfter(cost, share) >= 0) return true;
     if (this.#committed === NO_COST) return false;

@@ -47,7 +47,7 @@ export async function writeSnapshot(
     chunks.push(chunk);
     encoded += chunk.length;
   };
-  const roomBytes = () => roomBeside(options.files, node.disk.room?.status?.usedBytes);
+  const roomBytes = () => roomBeside(options.files, node.disk.room?.measureUsedBytes());
   async function flush(): Promise<void> {
     const addedBytes = files.length * (encoded - written);
     if (fits && encoded > SMALL_BYTES && addedBytes > roomBytes()) {
