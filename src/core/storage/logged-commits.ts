@@ -40,7 +40,7 @@ const LEAD_MIN = 1 / 32;
 const BACKGROUND_SCALE = 1 / 4;
 /** The shares of the free disk space that one span and the WAL may take; see SPACE.md. */
 const DISK_SHARE = { span: 1 / 16, wal: 1 / 8 };
-/** They are sized for this much space even if there is less. */
+/** A span and the WAL are sized for at least this much space, so that commits make progress. */
 const DISK_BYTES_MIN = 1024 * 1024;
 
 /** The maximum size of a span in a process with this memory limit. */
@@ -384,7 +384,7 @@ export class LoggedCommits {
     return this.#isDiskShort ? BACKGROUND_SCALE : 1;
   }
 
-  /** Gives up what a large record or an emptier disk has left. No checkpoint may be in progress. */
+  /** Truncates a log or WAL that exceeds its share of the disk. No checkpoint may be running. */
   #trimIfShort(): void {
     if (!this.#isDiskShort) return;
     const { transactions } = this.#tables;
@@ -446,6 +446,7 @@ export class LoggedCommits {
       }
     }
     return () => {
+      // The generator has no rows left if the steps above have run.
       for (const write of rows) write();
       for (const { records } of this.#backlogs) {
         for (const [group, text] of records) tables.putRecord(group, text);

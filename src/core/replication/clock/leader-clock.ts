@@ -27,7 +27,7 @@ interface Received {
 }
 
 export class LeaderClock implements Downtime {
-  /** It stays set after it has ended, and then has the downtime up to that moment. */
+  /** A single node's Unix clock. Once the node has a peer, it only supplies the past downtime. */
   fixedOrigin: UnixClock | undefined;
   readonly #host: Host;
   #totalMs = 0;
@@ -69,8 +69,8 @@ export class LeaderClock implements Downtime {
       message.type === "vote" || message.identity?.groupId === record.identity?.groupId;
     if (!isMember || voteState.incarnation === record.incarnation) return;
     this.#answered.add(voteState.incarnation);
-    if (report !== undefined)
-      this.#others.set(voteState.incarnation, { report, atMs: this.#nowMs });
+    if (report === undefined) return;
+    this.#others.set(voteState.incarnation, { report, atMs: this.#nowMs });
   }
 
   /** Takes this node's report, before the voters' metadata entry replaces its own. */
@@ -162,7 +162,7 @@ export class LeaderClock implements Downtime {
     return true;
   }
 
-  /** No other report can arrive then, and keys with a TTL are unreadable during a wait. */
+  /** If so, no report can follow, and waiting would only keep the keys with a TTL unreadable. */
   get #haveAllAnswered(): boolean {
     return this.#answered.size + 1 >= this.#members;
   }

@@ -40,7 +40,7 @@ export interface DiskMonitorOptions {
 /** See disk-room.ts. */
 interface Room extends DiskPressure {
   readonly status: DiskRoomStatus | undefined;
-  /** Unlike `status`, this is never older than the size of the database file. */
+  /** Reads the database now, because `status` may predate the last checkpoint. */
   measureUsedBytes(): number | undefined;
   tick(): void;
 }
