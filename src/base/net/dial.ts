@@ -10,7 +10,7 @@
 import { connect, isIP, type LookupFunction, type Socket } from "node:net";
 import { type ConnectionOptions, connect as connectTls } from "node:tls";
 import { timeoutSignal, unlessAborted } from "../clock.ts";
-import { hostnameOf, withoutMapping } from "../loopback.ts";
+import { hostAndPort, hostnameOf, withoutMapping } from "../loopback.ts";
 import { systemRandom } from "../random.ts";
 import type { TimeoutClock } from "../scheduling/long-work.ts";
 import { systemClock } from "../scheduling/system-clock.ts";
@@ -36,6 +36,19 @@ export function takeDetour(next: Detour): void {
   detour = next;
 }
 
+/** Where a link came from, and the process that opened it; see HelloMessage. */
+export interface Origin {
+  readonly ip: string;
+  readonly instance: string;
+}
+
+/** Where a node is although its name leads elsewhere. */
+export interface Move {
+  readonly ip: string;
+  /** Rejects unless this connection leads to the process that has moved. */
+  verify(socket: Socket): Promise<void>;
+}
+
 /** Finds the IP addresses of host names, and learns from connections. */
 export interface Resolver {
   /** Returns the addresses to try, in order. Rejects if there are none. */
@@ -44,8 +57,10 @@ export interface Resolver {
   isRemembered?(name: string): boolean;
   /** Rejects unless this connection to a remembered address leads to the node at this URL. */
   verify?(address: string, socket: Socket): Promise<void>;
+  /** What to use for the node at this URL instead of what `resolve` has just returned. */
+  moveOf?(address: string): Move | undefined;
   reached?(name: string, ip: string): void;
-  dialedBy?(name: string, ip: string): void;
+  dialedBy?(address: string, origin: Origin): void;
 }
 
 /** Without one, as in the command line, the runtime looks up each name. */
@@ -61,22 +76,26 @@ export function noteReached(address: string, { remoteAddress }: Socket): void {
   if (remoteAddress) resolver?.reached?.(hostnameOf(address), remoteAddress);
 }
 
-/** Notes that the node that advertises this URL has opened a link from this IP address. */
-export function noteDialedBy(address: string, ip: string): void {
-  if (URL.canParse(address)) resolver?.dialedBy?.(hostnameOf(address), withoutMapping(ip));
+/** Notes that the node that advertises this URL has opened a link. */
+export function noteDialedBy(address: string, { ip, instance }: Origin): void {
+  if (URL.canParse(address)) resolver?.dialedBy?.(address, { ip: withoutMapping(ip), instance });
 }
 
-/** The connections to remembered addresses, which any other node may have been given since. */
-const REMEMBERED = new WeakSet<Socket>();
+/** The checks of connections to addresses that DNS has not just given, where anyone may answer. */
+const CHECKS = new WeakMap<Socket, Move["verify"]>();
 
 /** Sockets ask for all addresses, and try one after another. */
-function lookupFor(socket: () => Socket): LookupFunction {
+function lookupFor(url: string, socket: () => Socket): LookupFunction {
   const entryOf = (address: string) => ({ address, family: isIP(address) });
   return (name, _, found) => {
     resolver?.resolve(name).then(
       (addresses) => {
-        if (resolver?.isRemembered?.(name)) REMEMBERED.add(socket());
-        found(null, addresses.map(entryOf));
+        const move = resolver?.moveOf?.(url);
+        if (move !== undefined) CHECKS.set(socket(), move.verify);
+        else if (resolver?.isRemembered?.(name)) {
+          CHECKS.set(socket(), async (opened) => resolver?.verify?.(url, opened));
+        }
+        found(null, (move ? [move.ip] : addresses).map(entryOf));
       },
       (error) => found(error, []),
     );
@@ -141,8 +160,9 @@ export async function dialDirectly(
 ): Promise<Socket> {
   const connect: Connect = (tls) => connectTo(address, signal, tls, advanced);
   const socket = await dialer.open(address, connect, signal, advanced);
-  if (REMEMBERED.has(socket) && resolver?.verify) {
-    await unlessAborted(signal, resolver.verify(address, socket)).catch((error) => {
+  const verify = CHECKS.get(socket);
+  if (verify !== undefined) {
+    await unlessAborted(signal, verify(socket)).catch((error) => {
       socket.destroy();
       throw error;
     });
@@ -150,6 +170,21 @@ export async function dialDirectly(
   }
   noteReached(address, socket);
   return socket;
+}
+
+/** Dials the node of this URL at the given IP address. Only the socket sees that address. */
+export function dialAt(
+  address: string,
+  ip: string,
+  signal: AbortSignal,
+  advanced?: Advanced,
+): Promise<Socket> {
+  const place = `http://${hostAndPort(ip, portOf(address))}`;
+  return dialer.open(address, (tls) => connectTo(place, signal, tls, advanced), signal, advanced);
+}
+
+function portOf(url: string): number {
+  return Number(new URL(url).port || 80);
 }
 
 /** Opens a raw connection, without authenticating or sending anything. */
@@ -161,9 +196,8 @@ export function connectTo(
 ): Promise<Socket> {
   if (signal.aborted) return Promise.reject(signal.reason);
   const { promise, resolve, reject } = Promise.withResolvers<Socket>();
-  const port = Number(new URL(address).port || 80);
-  const lookup = lookupFor(() => socket);
-  const place = { host: hostnameOf(address), port, ...(resolver && { lookup }) };
+  const lookup = lookupFor(address, () => socket);
+  const place = { host: hostnameOf(address), port: portOf(address), ...(resolver && { lookup }) };
   const socket: Socket = tls === undefined ? connect(place) : connectTls({ ...tls, ...place });
   // Whatever the other end does, its socket must not keep a stopped process alive.
   socket.once(

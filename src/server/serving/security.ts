@@ -14,6 +14,7 @@ import { isOwnAddress, PeerSessions } from "../security/peer-sessions.ts";
 import { type DialCredentials, SecureDialler } from "../security/secure-dialler.ts";
 import { Tokens } from "../security/tokens.ts";
 import { loginsOf } from "../security/users.ts";
+import { Moves } from "../transport/moves.ts";
 import { Names } from "../transport/names.ts";
 import { PeerIdentity } from "../transport/peer-identity.ts";
 
@@ -53,7 +54,8 @@ export function startSecurity(
   const material = () => certificates.material;
   useDialer(new SecureDialler({ material, requiresTls, secrets, logger }));
   const identity = new PeerIdentity(() => withListeningPort(configured, port()).address);
-  const names = new Names({ clock, logger, lookUp, recognizes: identity.recognizes });
+  const moves = new Moves({ logger, identity });
+  const names = new Names({ clock, logger, moves, lookUp, recognizes: identity.recognizes });
   useResolver(names);
   const access: Access | undefined = secrets && {
     tokens,

@@ -9,7 +9,8 @@ import { isIP, type Socket } from "node:net";
 import { atMost, type Clock } from "#base/clock.ts";
 import type { Logger } from "#base/logging/log.ts";
 import { hostnameOf } from "#base/loopback.ts";
-import type { Resolver } from "#base/net/dial.ts";
+import type { Move, Origin, Resolver } from "#base/net/dial.ts";
+import type { Moves } from "./moves.ts";
 
 /** How long a dial waits for an answer if it has an alternative. Some time out after 500 ms. */
 const PATIENCE_MS = 200;
@@ -42,6 +43,7 @@ interface Host {
 export interface NamesParts {
   readonly clock: Clock;
   readonly logger: Logger;
+  readonly moves: Moves;
   lookUp(name: string): Promise<readonly string[]>;
   /** Whether this connection leads to the node at this URL. Rejects if the peer does not answer. */
   recognizes(address: string, socket: Socket): Promise<boolean>;
@@ -91,6 +93,13 @@ export class Names implements Resolver {
     throw host.error ?? new Error(reason);
   }
 
+  moveOf(address: string): Move | undefined {
+    const host = this.#hosts.get(hostnameOf(address));
+    // Without an answer, the origin is among the remembered addresses.
+    if (!host?.answer.length || host.error !== undefined) return undefined;
+    return this.#parts.moves.find(address, host.answer);
+  }
+
   reached(name: string, ip: string): void {
     if (isIP(name) !== 0) return;
     const host = this.#host(name);
@@ -98,13 +107,27 @@ export class Names implements Resolver {
     if (host.stranger === ip) host.stranger = undefined;
   }
 
-  dialedBy(name: string, ip: string): void {
-    if (isIP(name) === 0) this.#host(name).origin = ip;
+  dialedBy(address: string, origin: Origin): void {
+    const name = hostnameOf(address);
+    if (isIP(name) !== 0) return;
+    const host = this.#host(name);
+    host.origin = origin.ip;
+    this.#parts.moves.dialedBy(address, origin);
+    // A member's move is checked now, because the next dial may be that of an election.
+    if (this.#urls.includes(address) && !host.answer.includes(origin.ip)) {
+      void this.#ask(host).then(() => this.moveOf(address));
+    }
   }
 
-  /** What `resolve` would return now without a new answer, for each name. */
+  /** The addresses that a dial would try now without a new answer, for each name. */
   get known(): ReadonlyMap<string, readonly string[]> {
-    return new Map(this.#hosts.values().map((host) => [host.name, addressesOf(host)]));
+    const known = new Map(this.#hosts.values().map((host) => [host.name, addressesOf(host)]));
+    for (const address of this.#urls.filter((url) => URL.canParse(url))) {
+      const name = hostnameOf(address);
+      const ip = this.#parts.moves.ipOf(address, known.get(name) ?? []);
+      if (ip !== undefined) known.set(name, [ip]);
+    }
+    return known;
   }
 
   /**

@@ -1,12 +1,16 @@
 /**
- * Asks the peer at a remembered IP address who it is, and answers that question. The question
+ * Asks the peer at a doubtful IP address who it is, and answers that question. The question
  * precedes all else on a connection, so a stranger gets no `hello`, heartbeat or forwarded request.
  */
 
 import type { Socket } from "node:net";
+import { unlessAborted } from "#base/clock.ts";
 import { tryParse } from "#base/json-text.ts";
 import { isSamePlace, withoutHttps } from "#base/loopback.ts";
+import { DialError, dialAt, type Origin } from "#base/net/dial.ts";
 import { HttpConnection, requestTo } from "#base/net/http-connection.ts";
+import { systemClock } from "#base/scheduling/system-clock.ts";
+import { HANDSHAKE_STEP_MS, startWatchdog } from "#base/watchdog.ts";
 import { IDENTIFY_HEADER, PEER_PATH } from "#core/contracts/interfaces/forward-port.ts";
 
 /** An upper limit. Callers time out sooner by closing the socket. */
@@ -28,6 +32,12 @@ export interface IdentitySource {
   /** The process with which this one last had a link at this address. */
   instanceAt?(address: string): string | undefined;
 }
+
+/**
+ * Who answers where a certain process is expected. A namesake is another process that advertises
+ * the dialed address. A node of another group is always a stranger.
+ */
+export type Occupant = "same" | "namesake" | "stranger" | "nobody";
 
 export class PeerIdentity {
   source: IdentitySource | undefined;
@@ -51,6 +61,33 @@ export class PeerIdentity {
       isSamePlace(peer.address, withoutHttps(address))
     );
   };
+
+  /** Rejects if the peer does not answer. */
+  async occupantOf(address: string, instance: string, socket: Socket): Promise<Occupant> {
+    const peer = await identityOf(address, socket);
+    const groupId = this.source?.groupId();
+    if (groupId && peer.groupId && peer.groupId !== groupId) return "stranger";
+    if (peer.instance === instance) return "same";
+    return isSamePlace(peer.address, withoutHttps(address)) ? "namesake" : "stranger";
+  }
+
+  /** Opens a connection just to ask. Never rejects. */
+  async occupantAt(address: string, { ip, instance }: Origin): Promise<Occupant> {
+    const timeout = new AbortController();
+    const { signal } = timeout;
+    const clock = systemClock.longWork.sharedClock;
+    const timer = startWatchdog(clock, HANDSHAKE_STEP_MS, () => timeout.abort());
+    let socket: Socket | undefined;
+    try {
+      socket = await dialAt(address, ip, signal, timer.restart);
+      return await unlessAborted(signal, this.occupantOf(address, instance, socket));
+    } catch (error) {
+      return error instanceof DialError ? "stranger" : "nobody";
+    } finally {
+      timer.cancel();
+      socket?.destroy();
+    }
+  }
 }
 
 async function identityOf(address: string, socket: Socket): Promise<Identity> {

@@ -248,7 +248,7 @@ function greetedFrom(
       link.events = events;
       if (message.type !== "hello") return events.message(message);
       if (faults !== undefined) link.socket = faults.around(link.socket, message.address);
-      noteDialedBy(message.address, ip);
+      noteDialedBy(message.address, { ip, instance: message.instance });
       events.message({ ...message, address: seenFrom(ip, message.address) });
     },
     closed: (reason) => events.closed(reason),

@@ -3,6 +3,8 @@ import { connect, createServer, type Socket } from "node:net";
 import { listenLocally } from "../stand-ins/local-server.ts";
 
 export class CuttingProxy implements Disposable {
+  /** Where new connections are passed on to. */
+  port = 0;
   /** While set, the server's bytes are discarded. */
   losesReplies = false;
   /** How many more of the clients' bytes are passed on. */
@@ -14,12 +16,13 @@ export class CuttingProxy implements Disposable {
 
   /** Resolves to the proxy's URL. */
   async listen(port: number): Promise<string> {
+    this.port = port;
     this.#server.on("connection", (client) => {
       if (this.connectionsLeft-- <= 0) {
         client.destroy();
         return;
       }
-      const server = connect({ host: "127.0.0.1", port, noDelay: true });
+      const server = connect({ host: "127.0.0.1", port: this.port, noDelay: true });
       client.setNoDelay(true).on("data", (bytes: Buffer) => {
         if (this.bytesLeft > 0) server.write(bytes.subarray(0, this.bytesLeft));
         this.bytesLeft -= bytes.length;

@@ -1,11 +1,14 @@
 import { expect, test } from "bun:test";
 import type { Socket } from "node:net";
 import { delay } from "#base/clock.ts";
+import type { Origin } from "#base/net/dial.ts";
 import { VirtualClock } from "#playground/simulation/virtual-clock.ts";
+import { Moves } from "#server/transport/moves.ts";
 import { Names } from "#server/transport/names.ts";
 import { recordedLog } from "../../../support/stand-ins/recorded-log.ts";
 
 const [OLD, NEW] = ["10.0.0.1", "10.0.0.2"];
+const LINK = { ip: NEW, instance: "one" };
 const NOT_FOUND = Object.assign(new Error("getaddrinfo ENOTFOUND"), { code: "ENOTFOUND" });
 
 function setUp() {
@@ -19,7 +22,10 @@ function setUp() {
     if (answer === undefined) throw NOT_FOUND;
     return [answer];
   }
-  const names = new Names({ clock, logger: log.logger, lookUp, recognizes: async () => false });
+  const { logger } = log;
+  const occupantAt = async (_: string, { ip }: Origin) => (ip === NEW ? "same" : "nobody");
+  const moves = new Moves({ logger, identity: { occupantAt, occupantOf: async () => "same" } });
+  const names = new Names({ clock, logger, moves, lookUp, recognizes: async () => false });
   async function dial() {
     const startMs = clock.nowMs();
     let result: { found: unknown; waitedMs: number } | undefined;
@@ -46,7 +52,7 @@ test("a name that never resolved fails, until its node dials this one", async ()
   const { server, names, dial } = setUp();
   server.answer = undefined;
   expect((await dial()).found).toBe(NOT_FOUND);
-  names.dialedBy("db", NEW);
+  names.dialedBy("http://db:1", LINK);
   expect((await dial()).found).toEqual([NEW]);
 });
 
@@ -105,6 +111,28 @@ test("names that strangers send neither fill the log nor push out the peers", as
   expect(log.events()).toEqual([]);
 });
 
+test("a member's move is found before any dial, and lasts while the answer does", async () => {
+  const { clock, server, names, dial, watch } = setUp();
+  watch();
+  await clock.advance(1_000);
+  names.dialedBy("http://db:1", LINK);
+  await clock.advance(10);
+  expect(names.known.get("db")).toEqual([NEW]);
+  expect(names.moveOf("http://db:1")?.ip).toBe(NEW);
+  for (const answer of [undefined, NEW]) {
+    server.answer = answer;
+    await dial();
+    expect(names.moveOf("http://db:1")).toBeUndefined();
+  }
+});
+
+test("an address that a handshake only names is not looked up", async () => {
+  const { clock, server, names } = setUp();
+  names.dialedBy("http://db:1", LINK);
+  await clock.advance(10);
+  expect([server.asked, names.moveOf("http://db:1")]).toEqual([0, undefined]);
+});
+
 const AT_OLD = { remoteAddress: OLD } as Socket;
 
 test("a stranger fails as its lookup did, is logged once, and hides no other address", async () => {
@@ -112,7 +140,7 @@ test("a stranger fails as its lookup did, is logged once, and hides no other add
   await dial();
   expect(names.isRemembered("db")).toBe(false);
   server.answer = undefined;
-  names.dialedBy("db", NEW);
+  names.dialedBy("http://db:1", LINK);
   expect((await dial()).found).toEqual([OLD, NEW]);
   expect(names.isRemembered("db")).toBe(true);
   await expect(names.verify("http://db:1", AT_OLD)).rejects.toBe(NOT_FOUND);

@@ -1,0 +1,91 @@
+/**
+ * Follows a node to its new IP address while a DNS cache still gives the old one.
+ *
+ * The origin of a link is only a hint, because a gateway may have changed it, and because a process
+ * may outlive the move of its name to a replacement. So a node counts as moved only while nobody
+ * with its address answers where its name leads, and the process that opened the link answers at
+ * the origin. These checks run beside the dials, so a hint that is wrong delays no dial.
+ */
+
+import type { Socket } from "node:net";
+import type { Logger } from "#base/logging/log.ts";
+import type { Move, Origin } from "#base/net/dial.ts";
+import type { PeerIdentity } from "./peer-identity.ts";
+
+/** Handshakes can name any address. Beyond this number, the oldest origin is forgotten. */
+const ORIGINS_MAX = 4_096;
+
+interface Hint extends Origin {
+  /** The DNS answer that the last check found outdated. */
+  outdated?: readonly string[] | undefined;
+  /** Whether the name has led to this process too, so that the origin is never needed. */
+  isNeedless?: boolean;
+  isChecking?: boolean;
+}
+
+export interface MovesParts {
+  readonly logger: Logger;
+  readonly identity: Pick<PeerIdentity, "occupantAt" | "occupantOf">;
+}
+
+export class Moves {
+  readonly #parts: MovesParts;
+  /** By the node's URL, because the nodes of one host share its name. */
+  readonly #hints = new Map<string, Hint>();
+
+  constructor(parts: MovesParts) {
+    this.#parts = parts;
+  }
+
+  dialedBy(address: string, { ip, instance }: Origin): void {
+    const before = this.#hints.get(address);
+    const isSame = before?.ip === ip && before.instance === instance;
+    this.#hints.delete(address);
+    this.#hints.set(address, isSame ? before : { ip, instance });
+    const [oldest = ""] = this.#hints.keys();
+    if (this.#hints.size > ORIGINS_MAX) this.#hints.delete(oldest);
+  }
+
+  /** Where the node is, if the last check found this DNS answer outdated. */
+  ipOf(address: string, answer: readonly string[]): string | undefined {
+    const { ip, outdated } = this.#hints.get(address) ?? {};
+    return outdated && answer.every((each) => outdated.includes(each)) ? ip : undefined;
+  }
+
+  /** Like `ipOf`, for a dial. It also starts the next check. */
+  find(address: string, answer: readonly string[]): Move | undefined {
+    const hint = this.#hints.get(address);
+    if (hint === undefined || hint.isNeedless || answer.includes(hint.ip)) return undefined;
+    if (!hint.isChecking) void this.#check(address, hint, answer);
+    if (this.ipOf(address, answer) === undefined) return undefined;
+    return { ip: hint.ip, verify: (socket) => this.#verify(address, hint, socket) };
+  }
+
+  async #check(address: string, hint: Hint, answer: readonly string[]): Promise<void> {
+    const { logger, identity } = this.#parts;
+    const occupantAt = (ip: string) => identity.occupantAt(address, { ...hint, ip });
+    hint.isChecking = true;
+    const named = await Promise.all(answer.map(occupantAt));
+    hint.isNeedless = named.includes("same");
+    const isNameRight = hint.isNeedless || named.includes("namesake");
+    const atOrigin = isNameRight ? undefined : await occupantAt(hint.ip);
+    hint.isChecking = false;
+    if (this.#hints.get(address) !== hint) return;
+    if (atOrigin === "same") {
+      if (hint.outdated === undefined) logger.info("dns.outdated", { address, ip: hint.ip });
+      hint.outdated = answer;
+      return;
+    }
+    hint.outdated = undefined;
+    // Silence everywhere decides nothing. Any other result stands until the node's next link.
+    const isSilent = [...named, atOrigin].every((occupant) => occupant === "nobody");
+    if (!isSilent && !hint.isNeedless) this.#hints.delete(address);
+  }
+
+  /** The process may have ended since the check, and its IP address may have passed to another. */
+  async #verify(address: string, hint: Hint, socket: Socket): Promise<void> {
+    if ((await this.#parts.identity.occupantOf(address, hint.instance, socket)) === "same") return;
+    hint.outdated = undefined;
+    throw new Error(`${address} is no longer at ${hint.ip}`);
+  }
+}

@@ -1,0 +1,76 @@
+/** Real nodes with TLS and a peer secret. One moves, and its name keeps leading to its old place. */
+import { describe, expect, test } from "bun:test";
+import { CuttingProxy } from "../support/faults/cutting-proxy.ts";
+import { FailingNames, nameOf } from "../support/faults/failing-names.ts";
+import { Credentials } from "../support/processes/credentials.ts";
+import { freePort, freePorts } from "../support/processes/free-port.ts";
+import { GuardedNodes, logged, PATIENT } from "../support/processes/guarded-nodes.ts";
+import { hasLinux } from "../support/runner/needs.ts";
+import { FAST_ROOT, temporaryDirectories } from "../support/runner/temporary-directory.ts";
+
+const newDirectory = temporaryDirectories(FAST_ROOT);
+const NAMES = ["db0", "db1", "db2"].map(nameOf);
+/** All local connections come from 127.0.0.1, so that has to be the new address. */
+const OLD = "127.0.0.2";
+
+function setUp() {
+  const directory = newDirectory();
+  const credentials = new Credentials(directory);
+  credentials.renew({ hosts: ["127.0.0.1", ...NAMES] });
+  const names = new FailingNames(directory);
+  names.recover({ [nameOf("db2")]: OLD });
+  const { PEER_SECRET } = credentials.access;
+  const env = { ...credentials.tls, PEER_SECRET, ...names.env, ...PATIENT, LOG_FORMAT: "json" };
+  return { nodes: new GuardedNodes(credentials), env };
+}
+
+describe.if(hasLinux(OLD))("while DNS gives a member's old address", () => {
+  test("the member rejoins at its new one, and the group survives its leader", async () => {
+    const { env, ...rest } = setUp();
+    await using nodes = rest.nodes;
+    const ports = freePorts(3);
+    const places = NAMES.map((name, at) => `${name}:${ports[at]}`);
+    const group = { ...env, MEMBERS: places.join(), FAILOVER_TIMEOUT: "2s" };
+    const start = (at: number, own = {}) =>
+      nodes.start({ ...group, PORT: `${ports[at]}`, ADDRESS: `${places[at]}`, ...own });
+    const DATA_DIR = newDirectory();
+    const [leader, other, before] = [start(0), start(1), start(2, { HOST: OLD, DATA_DIR })];
+    await nodes.ready(leader, other);
+    await before.untilPrinted("upgrade.complete");
+    await before.stop();
+    expect(logged(leader, "dns.outdated")).toEqual([]);
+
+    const moved = start(2, { DATA_DIR });
+    await nodes.ready(moved);
+    await other.untilPrinted("dns.outdated");
+    await leader.stop();
+    for (const node of [moved, other]) {
+      const write = () => nodes.ask(node, "PUT /kv/after", { body: { value: 1 } });
+      await node.until(async () => (await write()).status === 200);
+    }
+  });
+
+  test("a node that takes over the member's new address gets nothing", async () => {
+    const { env, ...rest } = setUp();
+    await using nodes = rest.nodes;
+    // The proxy changes hands without a gap, so that only the check of the connection can tell.
+    using proxy = new CuttingProxy();
+    const [first, second, third] = [freePort(), freePort(), freePort()];
+    const front = new URL(await proxy.listen(second)).port;
+    const [own, ADDRESS] = [`${nameOf("db0")}:${first}`, `${nameOf("db2")}:${front}`];
+    const group = { ...env, MEMBERS: `${own},${ADDRESS}`, FAILOVER_TIMEOUT: "2s" };
+    const leader = nodes.start({ ...group, PORT: `${first}`, ADDRESS: own, WRITE_QUORUM: "0" });
+    const member = nodes.start({ ...group, PORT: `${second}`, ADDRESS });
+    // It has the member's ADDRESS, certificate and secret, but has never dialed the leader.
+    const stranger = nodes.start({ ...env, PORT: `${third}`, ADDRESS, ROLE: "follower" });
+    await nodes.ready(leader, member);
+    await stranger.untilPrinted("node.started");
+
+    proxy.port = third;
+    await member.stop("SIGKILL");
+    const reasonOf = async () => (await nodes.ask(leader, "GET /status")).body.unreachable;
+    await leader.until(async () => `https://${ADDRESS}` in (await reasonOf()));
+    expect((await nodes.ask(stranger, "GET /status")).body).toMatchObject({ groupId: null });
+    expect((await stranger.stop()).stdout).not.toContain("peer.connected");
+  });
+});
