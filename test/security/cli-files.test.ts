@@ -3,6 +3,7 @@ import { expect, test } from "bun:test";
 import { X509Certificate } from "node:crypto";
 import * as fs from "node:fs";
 import { join } from "node:path";
+import { checkServerIdentity } from "node:tls";
 import { hashOfToken, parseTokens, TOKENS_HEADING } from "#server/security/tokens-file.ts";
 import { runKvnode } from "../support/processes/kvnode-process.ts";
 import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
@@ -68,4 +69,14 @@ test.concurrent("a renewal keeps the CA and the hosts", async () => {
   fs.rmSync(path("certs/ca.key"));
   expect((await run("certificates")).stderr).toContain("ca.key is missing");
   expect(read("certs/ca.pem")).toBe(ca);
+});
+
+test.concurrent("a wildcard is issued only if the nodes would accept it", async () => {
+  const { run, read, path } = place();
+  const refused = await run("certificates db1 *.kvnode-nodes");
+  expect(refused).toMatchObject({ code: 2, stderr: expect.stringContaining("list each host") });
+  expect(fs.existsSync(path("certs"))).toBe(false);
+  await run("certificates *.kvnode-nodes.shop");
+  const issued = new X509Certificate(read("certs/node.pem")).toLegacyObject();
+  expect(checkServerIdentity("kvnode-0.kvnode-nodes.shop", issued)).toBeUndefined();
 });

@@ -55,6 +55,12 @@ function addHost(typed: string, before: readonly string[] = []): string[] {
   const ip = typed.replace(/^\[(.*)\]$/, "$1");
   if (isIP(ip) !== 0 && !ip.includes("%")) return [...before, ip];
   const name = /[/:?#\\]/.test(typed) ? "" : domainToASCII(typed);
+  if (/^\*\.[\w-]+$/.test(name)) {
+    throw new InvalidArgumentError(
+      "TLS clients refuse a wildcard that has only one label after it: list each host instead, " +
+        `such as node1${name.slice(1)}.`,
+    );
+  }
   if (/^(\*\.)?[\w-]+(\.[\w-]+)*$/.test(name) && isIP(name) === 0) return [...before, name];
   throw new InvalidArgumentError("Expected a host name or IP address, without a scheme or port.");
 }
