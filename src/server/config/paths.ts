@@ -112,6 +112,12 @@ export function parseSecrets(text: string): readonly string[] {
   );
 }
 
+/** Quotes are part of a password, because clients often read the same variable. */
+export function parsePassword(text: string): string {
+  if (!/\p{Cc}/u.test(text)) return text;
+  throw new NotAllowed("expected one line without control characters");
+}
+
 /** Returns the absolute path. Whether the file is usable is checked when it is read. */
 export function parseFile(text: string, env: Environment): string {
   const path = expand(unquote(text), env);

@@ -80,7 +80,8 @@ export function readSettings(sources: SettingSources): ReadSettings {
 
 /** Formats the settings that apply to the node's role, in table order. */
 function describeSettings({ settings, notes }: Resolved<Settings>, parsed: Parsed) {
-  const { requiresTls, peerSecrets: PEER_SECRET } = settings.security;
+  const { requiresTls } = settings.security;
+  const PEER_SECRET = parsed.PEER_SECRET ?? parsed.PEER_SECRET_FILE;
   const grouped = { ...parsed, TLS_LINKS: requiresTls ? "required" : "optional", PEER_SECRET };
   const names = settingNames().filter((name) => concerns(name, settings.role));
   const described = names.map((name) => {

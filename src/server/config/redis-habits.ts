@@ -30,10 +30,10 @@ export function redisVariables(env: Environment, given: ReadonlySet<SettingName>
     const isPassword = hasFlags
       ? /--(requirepass|user|aclfile)\b/.test(text)
       : /^(PASS(WORD)?(_FILE)?|REQUIREPASS|ACLFILE)$/.test(name);
-    if (isPassword && !given.has("TOKENS_FILE")) {
+    if (isPassword && !given.has("TOKENS_FILE") && !given.has("REQUIREPASS")) {
       return (
-        `${variable} does not protect this node: set ${named("TOKENS_FILE")}, or run kvnode ` +
-        "redis-server with --requirepass."
+        `${variable} does not protect this node: set ${named("TOKENS_FILE")} or ` +
+        `${named("REQUIREPASS")}.`
       );
     }
     return hasFlags ? `${variable} has no effect: ${POINTER}.` : [];

@@ -53,7 +53,7 @@ function resolveCommon(role: Role, parsed: Parsed, terminal: boolean): Computed 
     nodeId: parsed.NODE_ID ?? role,
     address: parsed.ADDRESS ?? defaultAddress(host, port),
     logFormat: parsed.LOG_FORMAT ?? (terminal ? "pretty" : "json"),
-    security: resolveSecurity(parsed, host),
+    security: resolveSecurity(parsed, role, host),
     opensHttp: true,
     isProtected: false,
   };

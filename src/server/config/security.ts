@@ -1,10 +1,12 @@
-/** Validates the TLS, token and peer secret settings, and reports what they leave unprotected. */
+/** Validates the settings for TLS, logins and the peer secret, and reports what they leave open. */
+import { hash, randomBytes } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { isLoopbackHost } from "#base/loopback.ts";
 import { named } from "#base/terms.ts";
 import { parseSecrets } from "./paths.ts";
+import type { Role } from "./row.ts";
 import { NotAllowed, SettingError } from "./setting.ts";
-import type { CommonSettings, SecuritySettings } from "./settings.ts";
+import type { CommonSettings, SecuritySettings, User } from "./settings.ts";
 import type { Parsed } from "./table.ts";
 
 /** An attacker who has captured one handshake can brute-force a shorter secret offline. */
@@ -20,7 +22,7 @@ const NEEDS = [
   ["TLS_LINKS", "TLS_CA"],
 ] as const;
 
-export function resolveSecurity(parsed: Parsed, host: string): SecuritySettings {
+export function resolveSecurity(parsed: Parsed, role: Role, host: string): SecuritySettings {
   for (const [given, needed] of NEEDS) {
     if (parsed[given] === undefined || parsed[needed] !== undefined) continue;
     throw new SettingError(`${named(needed)} is missing: set it too, or remove ${named(given)}.`);
@@ -33,16 +35,50 @@ export function resolveSecurity(parsed: Parsed, host: string): SecuritySettings 
         "signed the nodes' certificates; kvnode certificates creates one.",
     );
   }
+  const { REQUIREPASS: password, TOKENS_FILE: tokensFile } = parsed;
+  if (password !== undefined && tokensFile !== undefined) {
+    throw new SettingError(
+      `${named("REQUIREPASS")} and ${named("TOKENS_FILE")} are both set: set only one.`,
+    );
+  }
+  const secrets = secretsOf(parsed);
+  const isMember = role !== "leader" || Boolean(dials);
   return {
     tls: Object.fromEntries(PATHS.flatMap((name) => (parsed[name] ? [[name, parsed[name]]] : []))),
     tlsPolicy: {},
     requiresTls: TLS_LINKS === undefined ? TLS_CERT !== undefined : TLS_LINKS === "required",
-    tokensFile: parsed.TOKENS_FILE,
-    credentials: "token",
-    users: undefined,
-    isOpen: !isLoopbackHost(host) && (parsed.TOKENS_FILE ?? parsed.TLS_CLIENT_CA) === undefined,
-    peerSecrets: secretsOf(parsed),
+    tokensFile,
+    credentials: password === undefined ? "token" : "password",
+    users: password === undefined ? undefined : [defaultUser([hash("sha256", password)])],
+    isOpen: !isLoopbackHost(host) && (password ?? tokensFile ?? parsed.TLS_CLIENT_CA) === undefined,
+    peerSecrets: password === undefined ? secrets : secretsBesidePassword(secrets, isMember),
   };
+}
+
+export function defaultUser(hashes: User["hashes"]): User {
+  return { name: "default", role: "admin", prefix: "", hashes };
+}
+
+type Secrets = SecuritySettings["peerSecrets"];
+
+/** Anyone who may pose as a node can read and write everything, without the password. */
+export function secretsBesidePassword(secrets: Secrets, isMember: boolean): Secrets {
+  if (isStrict(secrets)) return secrets;
+  if (isMember) throw needsPeerSecret("with a password");
+  // Nobody knows this secret, so it closes the endpoints for peers.
+  return [randomBytes(32).toString("hex")];
+}
+
+/** Whether nodes without a secret are rejected. */
+export function isStrict(secrets: Secrets): boolean {
+  return secrets !== undefined && !secrets.includes("");
+}
+
+export function needsPeerSecret(kind: string): SettingError {
+  return new SettingError(
+    `A member ${kind} must be able to tell other nodes from clients: set the same ` +
+      `${named("PEER_SECRET")}, without a trailing comma, on all of them.`,
+  );
 }
 
 /** Errors omit the path, in case the user set it to the secret itself by mistake. */

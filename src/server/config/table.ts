@@ -18,7 +18,7 @@ import {
 } from "./address.ts";
 import { withoutQuotes } from "./clean-value.ts";
 import { ETCD_URLS } from "./controller-store.ts";
-import { parseSecrets } from "./paths.ts";
+import { parsePassword, parseSecrets } from "./paths.ts";
 import {
   addresses,
   COMMAND_NAMES,
@@ -373,6 +373,11 @@ export const SETTINGS = {
     defaultText: "none: no authentication",
     meaning:
       "The file of client tokens that kvnode token create writes. It is reloaded when it changes.",
+  }),
+  REQUIREPASS: setting(secret(parsePassword), {
+    meaning:
+      "The password that Redis and HTTP clients need, instead of TOKENS_FILE. It has no flag. " +
+      "A node with peers also needs PEER_SECRET.",
   }),
   PEER_SECRET: setting(secret(parseSecrets), {
     meaning:

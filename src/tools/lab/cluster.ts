@@ -70,7 +70,7 @@ export function addCluster(program: Command, parts: ClusterParts): void {
         "fails, and prints how long writes were unavailable. Its first port forwards to the " +
         "current leader, and any node accepts any request. If --data-dir holds data from a " +
         "cluster with a controller, that kind of cluster is started instead.\n\nTLS_*, " +
-        "TOKENS_FILE and PEER_SECRET in the environment apply to all nodes.",
+        "TOKENS_FILE, REQUIREPASS and PEER_SECRET in the environment apply to all nodes.",
     )
     .option("--partitioned", "start a controller and workers")
     .addOption(

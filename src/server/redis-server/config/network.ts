@@ -1,11 +1,11 @@
 /** Where the node listens, and what keeps its HTTP port from offering more than the password. */
 
-import { randomBytes } from "node:crypto";
 import { resolve } from "node:path";
 import { isLoopback, isLoopbackHost } from "#base/loopback.ts";
 import { named } from "#base/terms.ts";
 import type { TlsPolicy } from "#base/tls-policy.ts";
 import { checkSocketPath } from "../../config/paths.ts";
+import { isStrict, needsPeerSecret, secretsBesidePassword } from "../../config/security.ts";
 import { SettingError } from "../../config/setting.ts";
 import type { GroupNodeSettings, RedisPlace, User } from "../../config/settings.ts";
 import type { Parsed } from "../../config/table.ts";
@@ -104,15 +104,10 @@ function peerSecretsOf(
     isMember,
   }: Record<"hasPassword" | "isProtected" | "isMember", boolean>,
 ) {
-  if (peerSecrets !== undefined && !peerSecrets.includes("")) return peerSecrets;
+  if (hasPassword) return secretsBesidePassword(peerSecrets, isMember);
   const spansHosts = ![...members, ...followers].every(isLoopback);
-  if (isMember && (hasPassword || (isProtected && spansHosts))) {
-    throw new SettingError(
-      `A member ${hasPassword ? "with a password" : "in protected mode"} must be able to tell ` +
-        `other nodes from clients: set the same ${named("PEER_SECRET")}, without a trailing ` +
-        "comma, on all of them.",
-    );
+  if (isMember && isProtected && spansHosts && !isStrict(peerSecrets)) {
+    throw needsPeerSecret("in protected mode");
   }
-  // Nobody knows this secret, so it closes the endpoints for peers.
-  return hasPassword ? [randomBytes(32).toString("hex")] : peerSecrets;
+  return peerSecrets;
 }

@@ -18,6 +18,7 @@ export const DIRECTIVE_OF: Readonly<Partial<Record<SettingName, keyof Values>>> 
   TLS_KEY: "tls-key-file",
   TLS_CA: "tls-ca-cert-file",
   TLS_CLIENT_CA: "tls-ca-cert-file",
+  REQUIREPASS: "requirepass",
   MAX_MEMORY: "maxmemory",
   EVICTION: "maxmemory-policy",
   MAX_VALUE_BYTES: "proto-max-bulk-len",

@@ -70,7 +70,7 @@ export function translate(config: RedisConfig, env: Environment, terminal = fals
   if (places.length === 0 && node.redisSocket === undefined) {
     throw new SettingError("No client could connect: set port, tls-port or unixsocket.");
   }
-  const users = usersOf(config, notes);
+  const users = usersOf(config, node.security.users?.[0], notes);
   const protects = values["protected-mode"] ?? isProtectedByDefault(env);
   const http = { host: node.host, ...(node.security.tls.TLS_CERT && ({ tls: true } as const)) };
   const ports = opensHttp ? [...places, http] : places;

@@ -5,6 +5,8 @@
 
 import { hash } from "node:crypto";
 import { resolve } from "node:path";
+import { named } from "#base/terms.ts";
+import { defaultUser } from "../../config/security.ts";
 import { NotAllowed } from "../../config/setting.ts";
 import type { User } from "../../config/settings.ts";
 import { checkCommandRule, formerRoleOf, summaryOf } from "./command-rules.ts";
@@ -20,9 +22,13 @@ interface Rules {
   commands: string[];
 }
 
-/** Undefined if everyone may do everything. It lacks those who can't log in. */
+/**
+ * Undefined if everyone may do everything. It lacks those who can't log in. `byVariable` is the
+ * default user that KVNODE_REQUIREPASS defines.
+ */
 export function usersOf(
   { values, users: lines }: RedisConfig,
+  byVariable: User | undefined,
   notes: string[],
 ): User[] | undefined {
   const { aclfile, requirepass, dir } = values;
@@ -41,10 +47,14 @@ export function usersOf(
   }
   // As in Redis, a line for the default user replaces `requirepass`.
   if (!users.has("default")) {
-    const hashes = requirepass ? [hashOf(requirepass)] : undefined;
-    users.set("default", { name: "default", role: "admin", prefix: "", hashes });
-  } else if (requirepass) {
-    notes.push("requirepass has no effect, because a line defines the default user: remove it.");
+    users.set("default", defaultUser(requirepass ? [hashOf(requirepass)] : byVariable?.hashes));
+  } else if (requirepass || byVariable) {
+    notes.push(
+      `${named("REQUIREPASS")} has no effect, because a line defines the default user: remove it.`,
+    );
+  }
+  if (requirepass && byVariable) {
+    notes.push("KVNODE_REQUIREPASS has no effect, because requirepass is set: remove one of them.");
   }
   const able = [...users.values()].filter((user) => user !== undefined);
   return users.size === 1 && protectsNoKeys(able) && !able[0]?.acl ? undefined : able;

@@ -33,11 +33,13 @@ export function firstGiven(texts: Environment): Given | undefined {
   return text === undefined ? undefined : { label, text };
 }
 
-export function readToken({ KVNODE_TOKEN, KVNODE_TOKEN_FILE }: Environment): string | undefined {
+/** Without a token of its own, a command that runs beside a node uses that node's password. */
+export function readToken(env: Environment): string | undefined {
+  const { KVNODE_TOKEN, KVNODE_TOKEN_FILE, REQUIREPASS = "" } = env;
   const [direct, file] = [firstGiven({ KVNODE_TOKEN }), firstGiven({ KVNODE_TOKEN_FILE })];
   if (direct && file) throw wrong(direct, "and KVNODE_TOKEN_FILE are both set: use only one");
   const given = direct ?? file;
-  if (given === undefined) return undefined;
+  if (given === undefined) return trimAll(REQUIREPASS) || undefined;
   const token = withoutQuotes(trimAll(file ? contentOf(file) : given.text));
   if (/^[!-~]+$/.test(token)) return token;
   throw wrong(given, "must contain exactly one token, as printed by kvnode token create");

@@ -58,9 +58,10 @@ export function refusal({ status, body }: Reply): CommandError {
   if (error === "unauthenticated") {
     return new DeniedError(
       transport().hasToken
-        ? "The token is unknown to this node or was revoked: set KVNODE_TOKEN to a valid one."
+        ? "The token is unknown to this node or was revoked: set KVNODE_TOKEN to a valid one, " +
+            "or unset it and set REQUIREPASS to the node's password."
         : "This node requires a token: set KVNODE_TOKEN, or KVNODE_TOKEN_FILE to a file that " +
-            "contains it.",
+            "contains it, or REQUIREPASS to the node's password.",
     );
   }
   if (outcome === "indeterminate") return new IndeterminateError(sentence, whyUnconfirmed(body));

@@ -43,7 +43,7 @@ export class ClientTransport implements Transport {
     }
     if (isHttps(url) && tls?.cert !== undefined)
       await this.#showCertificate(origin, options.signal);
-    const headers = { ...options.headers, ...(token && { authorization: `Bearer ${token}` }) };
+    const headers = { ...options.headers, ...(token && { authorization: authorizationOf(token) }) };
     return this.#fetch(url, { ...options, headers });
   }
 
@@ -91,6 +91,12 @@ export function useTransport(next: Transport): void {
 
 export function transport(): Transport {
   return current;
+}
+
+/** A password may have spaces or letters beyond ASCII, which only Basic can carry. */
+function authorizationOf(token: string): string {
+  if (/^[!-~]+$/.test(token)) return `Bearer ${token}`;
+  return `Basic ${Buffer.from(`default:${token}`).toString("base64")}`;
 }
 
 async function explainTls(error: unknown, origin: string): Promise<UntrustedError | undefined> {

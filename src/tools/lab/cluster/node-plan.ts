@@ -99,8 +99,8 @@ export function settingsOf({ env }: NodePlan): string {
   return [...new Set([...IDENTITY, ...others])]
     .filter((name) => env[name] !== undefined && env[name] !== "")
     .map((name) => {
-      // Do not print the secret. The shell that started the cluster already has it.
-      return `${name}=${name === "PEER_SECRET" ? `"$${name}"` : quoteForShell(env[name] ?? "")}`;
+      // Do not print a secret. The shell that started the cluster already has it.
+      return `${name}=${SETTINGS[name].secret ? `"$${name}"` : quoteForShell(env[name] ?? "")}`;
     })
     .join(" ");
 }

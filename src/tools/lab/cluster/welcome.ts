@@ -128,20 +128,22 @@ export function delayOf({ minDelayMs, maxDelayMs }: ClusterPlan["settings"]): st
 }
 
 /** Lists the variables that the example commands need in order to be accepted. */
-function clientNeeds({ security: { tls, tokensFile } }: CommonSettings): string {
+function clientNeeds({ security: { tls, tokensFile, users } }: CommonSettings): string {
   const needs = [
     tls.TLS_CERT && `KVNODE_CA=${shellWord(tls.TLS_CA ?? "")}`,
     tls.TLS_CLIENT_CA && "KVNODE_CERT, KVNODE_CERT_KEY",
     tokensFile && "KVNODE_TOKEN",
+    users && "REQUIREPASS",
   ].filter(Boolean);
   return needs.length === 0 ? "" : `, with ${needs.join(", ")} exported`;
 }
 
-function curlFor({ security: { tls, tokensFile } }: CommonSettings): string {
+function curlFor({ security: { tls, tokensFile, users } }: CommonSettings): string {
   const words = [
     tls.TLS_CERT && '--cacert "$KVNODE_CA"',
     tls.TLS_CLIENT_CA && '--cert "$KVNODE_CERT" --key "$KVNODE_CERT_KEY"',
     tokensFile && '-H "Authorization: Bearer $KVNODE_TOKEN"',
+    users && '-u "default:$REQUIREPASS"',
   ];
   return ["curl", ...words.filter(Boolean)].join(" ");
 }

@@ -69,6 +69,20 @@ test("maxmemory lowers the limits of requests only on a member", () => {
   expect(limitsWith("--maxmemory 100mb", { KVNODE_MAX_MEMORY: "128MiB" })).toEqual(lowered);
 });
 
+test("KVNODE_REQUIREPASS is the password unless a directive sets one", () => {
+  const env = { KVNODE_REQUIREPASS: "variable", REQUIREPASS: "unprefixed" };
+  function outcomeOf(args: string) {
+    const { settings, ignored } = run(args, env);
+    const { find } = loginsOf(settings.security.users ?? []);
+    const accepted = ["variable", "unprefixed", "directive"].filter((each) => find(each));
+    return [...accepted, ...ignored.map((note) => note.split(",")[0])];
+  }
+  expect(outcomeOf("")).toEqual(["variable"]);
+  for (const args of ["--requirepass directive", "--user default on >directive ~* &* +@all"]) {
+    expect(outcomeOf(args)).toEqual(["directive", "KVNODE_REQUIREPASS has no effect"]);
+  }
+});
+
 describe("the syntax", () => {
   test.each([
     [`  a\t"b c"  'd e' ""`, ["a", "b c", "d e", ""]],
