@@ -68,9 +68,10 @@ describe.if(hasLinux(OLD))("while DNS gives a member's old address", () => {
 
     proxy.port = third;
     await member.stop("SIGKILL");
-    const reasonOf = async () => (await nodes.ask(leader, "GET /status")).body.unreachable;
-    await leader.until(async () => `https://${ADDRESS}` in (await reasonOf()));
+    const unreachable = async () => (await nodes.ask(leader, "GET /status")).body.unreachable;
+    await leader.until(async () => `https://${ADDRESS}` in (await unreachable()));
     expect((await nodes.ask(stranger, "GET /status")).body).toMatchObject({ groupId: null });
-    expect((await stranger.stop()).stdout).not.toContain("peer.connected");
+    const { text } = await nodes.ask(stranger, "GET /metrics");
+    expect(text).toMatch(/^kvnode_link_received_bytes_total(\{.*\})? 0$/m);
   });
 });
