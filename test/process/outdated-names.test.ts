@@ -1,4 +1,4 @@
-/** Real nodes with TLS and a peer secret. One moves, and its name keeps leading to its old place. */
+/** Real nodes with TLS and a peer secret. One moves, and its name leads to its old place. */
 import { describe, expect, test } from "bun:test";
 import { CuttingProxy } from "../support/faults/cutting-proxy.ts";
 import { FailingNames, nameOf } from "../support/faults/failing-names.ts";
