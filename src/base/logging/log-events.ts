@@ -32,6 +32,7 @@ const OF_ALL = [
   "certificate.expiring",
   "peer.untrusted",
   "dns.failed",
+  "dns.outdated",
   "dns.recovered",
   "dns.stranger",
   "http.failed",

@@ -48,6 +48,7 @@ const SENTENCES: Partial<Record<LogEvent, string>> = {
   "certificate.expiring": "The certificate {subject} in {file} is valid only until {validUntil}.",
   "peer.untrusted": "The node can't establish trust with {address}.",
   "dns.failed": "The name {name} can't be resolved.",
+  "dns.outdated": "{address} has moved to {ip}, and DNS still gives its old address.",
   "dns.recovered": "DNS resolves {name} again.",
   "peer.outdated": "{peer} runs an earlier release and was rejected.",
   "possible.loss": "Acknowledged writes may be lost.",

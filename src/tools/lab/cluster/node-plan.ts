@@ -21,7 +21,7 @@ export interface NodePlan {
 }
 
 /** In the order in which `settingsOf` prints them. */
-const IDENTITY = ["ROLE", "HOST", "PORT", "FOLLOWERS", "CONTROLLER"];
+const IDENTITY: readonly SettingName[] = ["ROLE", "HOST", "PORT", "FOLLOWERS", "CONTROLLER"];
 const OWN = [...IDENTITY, "NODE_ID", "ADDRESS", "MEMBERS", "WORKERS"];
 
 /** Per-node settings, which are never inherited from the command's environment. */
