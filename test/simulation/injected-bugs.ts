@@ -54,6 +54,10 @@ const MEMBERSHIP_BUGS = {
   "joint-left-early": "a change completes before a quorum of the new voters holds all writes",
   "removed-gets-votes": "members vote for a node that was removed",
   "read-by-one-half": "during a change of members, only the new voters confirm a read",
+  "return-unadmitted": "a removed node drops its data when a leader dials it for another member",
+  "return-unsaved": "a removed node that is added again drops writes that its group has lost",
+  "return-founds": "a removed node drops its data before it stores that it was added again",
+  "removed-rejoins": "a process that has joined by itself asks again after its removal",
 } satisfies Descriptions;
 
 /** Bugs in preconditions, batches, TTLs, idempotency keys and watches. */

@@ -66,6 +66,8 @@ export interface NodeSettings extends GroupSettings, MemorySettings, LabSettings
   readonly followers: readonly string[];
   /** The URLs of all members in slot order, if they have moved. */
   readonly members: readonly string[] | undefined;
+  /** Whether this node asks the leader to add it, if it is no member. */
+  readonly autoJoin: boolean;
   /** The initial write quorum of a new group. */
   readonly writeQuorum: number;
   /** Whether `writeQuorum` is the default, which follows the number of voters. */

@@ -44,6 +44,7 @@ const NO_GROUP = {
   role: "worker",
   followers: [],
   members: undefined,
+  autoJoin: false,
   defaultQuorum: undefined,
   failoverMs: undefined,
   readLevel: undefined,

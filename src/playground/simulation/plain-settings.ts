@@ -6,6 +6,7 @@ import type { NodeSettings } from "#core/replication/options.ts";
  */
 export const PLAIN_SETTINGS = {
   members: undefined,
+  autoJoin: false,
   defaultQuorum: undefined,
   failoverMs: undefined,
   requestTimeoutMs: undefined,

@@ -12,7 +12,7 @@ import { defaultAddress } from "./address.ts";
 import { resolveEtcd } from "./controller-store.ts";
 import { resolveMemory } from "./max-memory.ts";
 import type { Role } from "./row.ts";
-import { resolveSecurity } from "./security.ts";
+import { hasStrictSecret, resolveSecurity } from "./security.ts";
 import { SettingError } from "./setting.ts";
 import type {
   CommonSettings,
@@ -75,10 +75,30 @@ function resolveGroupNode(
   const quorum = resolveQuorum(role, given.followers.length, parsed);
   const { settings, notes } = resolveReplicas(parsed, given.failoverMs && 2 * given.failoverMs);
   const defaultQuorum = parsed.WRITE_QUORUM === undefined;
+  const { autoJoin, note } = resolveAutoJoin(common, parsed);
   return {
-    settings: { ...given, ...settings, role, writeQuorum: quorum.value, defaultQuorum },
-    notes: { ...notes, WRITE_QUORUM: quorum.note },
+    settings: { ...given, ...settings, role, writeQuorum: quorum.value, defaultQuorum, autoJoin },
+    notes: { ...notes, WRITE_QUORUM: quorum.note, AUTO_JOIN: note },
   };
+}
+
+/** A node that MEMBERS no longer lists must still start, because it may not be removed yet. */
+function resolveAutoJoin({ address, security }: Computed, { AUTO_JOIN, MEMBERS }: Parsed) {
+  if (!AUTO_JOIN) return { autoJoin: false, note: "" };
+  if (MEMBERS === undefined) {
+    throw new SettingError(
+      `${named("AUTO_JOIN")} needs ${named("MEMBERS")}: list the group's members there, followed ` +
+        "by this node.",
+    );
+  }
+  if (!hasStrictSecret(security)) {
+    throw new SettingError(
+      `${named("AUTO_JOIN")} needs ${named("PEER_SECRET")}: set the same secret on every node, ` +
+        "without a trailing comma.",
+    );
+  }
+  const autoJoin = MEMBERS.some((member) => isSamePlace(member, address));
+  return { autoJoin, note: autoJoin ? "" : ` (${named("MEMBERS")} does not list this node)` };
 }
 
 /**

@@ -12,6 +12,7 @@ import {
   parsePort,
   parseRate,
   parseSize,
+  parseSwitch,
   parseTimeout,
   parseWhole,
 } from "./setting.ts";
@@ -115,6 +116,7 @@ export const OPTIONAL_PORT = {
   emptyAllowed: true,
 };
 
+export const SWITCH = kind("boolean", parseSwitch);
 export const COMMAND_NAMES = { ...kind("list", parseCommandNames), emptyAllowed: true };
 export const DIRECTORY = { ...kind("directory", parseDirectory), asWritten: true };
 export const FILE = { ...kind("file", parseFile), asWritten: true, unquotable: true };

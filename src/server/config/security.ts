@@ -45,6 +45,11 @@ export function resolveSecurity(parsed: Parsed, host: string): SecuritySettings 
   };
 }
 
+/** Whether only nodes with the peer secret can open a link. */
+export function hasStrictSecret({ peerSecrets }: SecuritySettings): boolean {
+  return peerSecrets !== undefined && !peerSecrets.includes("");
+}
+
 /** Errors omit the path, in case the user set it to the secret itself by mistake. */
 function secretsOf({ PEER_SECRET: given, PEER_SECRET_FILE: path }: Parsed) {
   if (path === undefined) return given;

@@ -65,6 +65,13 @@ export function parseChoice<const T extends string>(
   return Object.assign(parse, { choices });
 }
 
+/** Also takes the words that Redis and other programs use. */
+export function parseSwitch(text: string): boolean {
+  if (/^(true|yes|on|1)$/i.test(text)) return true;
+  if (/^(false|no|off|0)$/i.test(text)) return false;
+  throw new NotAllowed("expected true or false");
+}
+
 export function parseWhole(least: number, most: number): (text: string) => number {
   return (text) => {
     const value = /^\d{1,9}$/.test(text) ? Number(text) : Number.NaN;

@@ -37,6 +37,7 @@ import {
   rate,
   type Setting,
   SOCKET,
+  SWITCH,
   secret,
   setting,
   size,
@@ -180,6 +181,15 @@ export const SETTINGS = {
       "FAILOVER_TIMEOUT, the listed nodes create a new group. If they already run as a group, a " +
       "new node waits for kvnode member add. At a restart, the stored members override this " +
       "list, but an address that you replace in place moves that member.",
+    roles: GROUP_ROLES,
+  }),
+  AUTO_JOIN: setting(SWITCH, {
+    field: "autoJoin",
+    default: false,
+    meaning:
+      "With true, a node that is not a member is added as a voter without kvnode member add. It " +
+      "needs PEER_SECRET, and its own address in MEMBERS. A node that is removed stays out until " +
+      "it restarts.",
     roles: GROUP_ROLES,
   }),
   WRITE_QUORUM: setting(count(0, FOLLOWERS_MAX), {

@@ -4,9 +4,11 @@ import { poll } from "#base/clock.ts";
 import { checkLoneData } from "#core/replication/node/lone-data.ts";
 import { MembershipCheck, namedNodes } from "#core/replication/node/membership-check.ts";
 import { Node } from "#core/replication/node/node.ts";
+import { AutoJoin } from "#core/routing/group/auto-join.ts";
 import { createForwardingService, createRedirectingService } from "#core/routing/group/service.ts";
 import { groupDirectory } from "#core/routing/peers/directory.ts";
 import { unloadedInDataDirectory } from "../config/redis-files.ts";
+import { hasStrictSecret } from "../config/security.ts";
 import type { GroupNodeSettings } from "../config/settings.ts";
 import type { Extension } from "./extension.ts";
 import { createForward } from "./forward.ts";
@@ -57,7 +59,10 @@ export function serveGroupNode(
           // An empty follower learns its members from the node that dials it.
           if (configured.role === "leader" || !node.group.empty) await releases.run([]);
         },
-        start: () => node.start(),
+        start() {
+          node.start();
+          if (hasStrictSecret(configured.security)) new AutoJoin(node, parts.logger).start();
+        },
         end: async () => {
           membership.stop();
           await node.handOver(HAND_OVER_MS);

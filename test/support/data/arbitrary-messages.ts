@@ -132,6 +132,7 @@ const byType: { [Type in PeerMessage["type"]]: fc.Arbitrary<PeerMessage & { type
     instance: fc.stringMatching(/^[0-9a-f]{16}$/),
     purpose: fc.constantFrom("replication", "calls", "topics"),
     isChecking: fc.boolean(),
+    asksToJoin: fc.boolean(),
     build: fc.option(uint32.map(String), { nil: undefined }),
     hasDisk: fc.boolean(),
     featureLevelMax: fc.nat(255),

@@ -11,6 +11,7 @@ export function helloOf(node: string, changes: Partial<HelloMessage> = {}): Hell
     instance: node,
     purpose: "replication",
     isChecking: false,
+    asksToJoin: false,
     build: undefined,
     hasDisk: false,
     featureLevelMax: FEATURE_LEVEL_MAX,

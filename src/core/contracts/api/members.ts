@@ -46,8 +46,8 @@ export interface MemberService {
   /** Throws `recovering` on a node that knows no group. */
   list(): MemberList;
   /**
-   * Adds the empty node at this URL, and resolves once that is committed. Unless it is read-only,
-   * it becomes a voter when it has caught up, under whichever node leads then.
+   * Adds the empty or removed node at this URL, and resolves once that is committed. Unless it is
+   * read-only, it becomes a voter when it has caught up, under whichever node leads then.
    */
   add(address: string, options: { readonly readOnly: boolean }): Promise<MemberChange>;
   /** Removes the member with this name or URL, and resolves when it is gone. */

@@ -110,7 +110,8 @@ export interface GroupRecord {
   readonly rolledBack?: RolledBackState | undefined;
   /**
    * The members of a group with writes whose leader has begun to fill this empty node. The node
-   * then founds no other group. This is the only field that an empty node keeps across a restart.
+   * then founds no other group. Across a restart, an empty node keeps only this, and with it its
+   * vote.
    */
   readonly admittedTo?: readonly string[] | undefined;
   /** Only in the record of LEVEL_GROUP. */

@@ -2,7 +2,7 @@
  * Encodes `hello`. Releases up to 0.8 accept exactly four texts in it, so most of its facts travel
  * as marks around the instance:
  *
- *   [checking~][calls~ or topics~]INSTANCE[~B<build>][~C<cluster>][~D][~R<revision>]~L<level>~4~2
+ *   [checking~][calls~|topics~]INSTANCE[~B<build>][~C<cluster>][~D][~J][~R<revision>]~L<level>~4~2
  *
  * A new fact can also be appended as a field, and read only if bytes are left, because a node
  * ignores whatever follows the fields that it knows. Release 0.8 refuses such a `hello`, so no
@@ -30,6 +30,7 @@ export function toMarkedInstance(facts: MarkedFacts): string {
     facts.build === undefined ? "" : `~B${facts.build}`,
     facts.clusterId === undefined ? "" : `~C${facts.clusterId}`,
     facts.hasDisk ? "~D" : "",
+    facts.asksToJoin ? "~J" : "",
     facts.revision === undefined ? "" : `~R${facts.revision}`,
     `~L${facts.featureLevelMax}~4~2`,
   ].join("");
@@ -46,6 +47,7 @@ export function fromMarkedInstance(text: string): MarkedFacts {
     build: BUILD_MARK.exec(text)?.[1],
     clusterId: CLUSTER_MARK.exec(text)?.[1],
     hasDisk: text.includes("~D~"),
+    asksToJoin: text.includes("~J~"),
     featureLevelMax: Number(LEVEL_MARK.exec(text)?.[1] ?? 0),
     revision: revision === undefined ? undefined : Number(revision),
   };

@@ -49,6 +49,8 @@ export interface HelloMessage {
   readonly purpose: LinkPurpose;
   /** Whether the sender is still checking the releases of its members; see ReleaseCheck. */
   readonly isChecking: boolean;
+  /** Whether the sender is no member, and asks to be added because it has AUTO_JOIN. */
+  readonly asksToJoin: boolean;
   /** The sender's `Build.id`, if it can exchange images. */
   readonly build: string | undefined;
   /** From feature level 7 on, the ID of a worker's cluster, or on a call link that of a group. */

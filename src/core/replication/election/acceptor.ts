@@ -29,6 +29,7 @@ import { inPlace, ownSlot } from "../members.ts";
 import { forkOf } from "../rollback/history.ts";
 import { grantVote, see, withIncarnationRecords } from "../votes.ts";
 import type { AcceptorHost } from "./hosts.ts";
+import { Readmission } from "./readmission.ts";
 import type { Roles } from "./roles.ts";
 
 /** Approximate size of one page of entries for a candidate, in UTF-16 code units. */
@@ -39,12 +40,14 @@ export class Acceptor {
   leaderAddress: string | null = null;
   readonly #state: AcceptorHost;
   readonly #roles: Roles;
+  readonly #readmission: Readmission;
   /** The messages that the leader has sent in this turn. */
   #inbox: { readonly link: Link; readonly message: FlowMessage }[] = [];
 
   constructor(state: AcceptorHost, roles: Roles) {
     this.#state = state;
     this.#roles = roles;
+    this.#readmission = new Readmission(state);
   }
 
   message(
@@ -108,6 +111,7 @@ export class Acceptor {
    * client reads an entry that a crash could still lose.
    */
   applyInbox(): void {
+    this.#readmission.continue();
     const inbox = this.#inbox;
     if (inbox.length === 0) {
       return;
@@ -229,7 +233,8 @@ export class Acceptor {
     if (this.#isRemoved(message.leaderSlot)) {
       return;
     }
-    if (message.membership !== undefined && slot !== message.slot) {
+    const returns = this.#readmission.isOffered(message);
+    if (message.membership !== undefined && slot !== message.slot && !returns) {
       // The leader takes this node for another member, and rejects it when it sees its slot.
       state.update(state.kept.epoch > 0 ? state.record : { ...state.record, identity, slot });
       state.afterwards(() => this.#sendState(link, epoch));
@@ -247,6 +252,13 @@ export class Acceptor {
     if (state.leader !== undefined) {
       return;
     }
+    if (returns) this.#readmission.accept(link, message);
+    else this.#follow(link, address, { ...message, slot });
+  }
+
+  #follow(link: Link, address: string, message: LeadMessage): void {
+    const { epoch, identity, slot } = message;
+    const state = this.#state;
     const { record, follower } = state;
     const { empty } = follower.core;
     const changed = empty || record.slot !== slot || message.copy > 0;

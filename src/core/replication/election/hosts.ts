@@ -1,7 +1,7 @@
 /**
  * What each role may do with its group's state. Only the acceptor records the votes and leaders of
- * other nodes, only a candidate that has won replaces the entries, and only the leader role sets
- * the leader.
+ * other nodes, only a candidate that has won replaces the entries, only a readmission drops them,
+ * and only the leader role sets the leader.
  */
 
 import type { ReplicaChange } from "../../contracts/interfaces/storage.ts";
@@ -45,7 +45,12 @@ interface TurnHost extends GroupView {
   afterwards(call: () => void): void;
 }
 
-export interface AcceptorHost extends TurnHost {
+export interface ReadmissionHost extends TurnHost {
+  readonly lostWrites: LostWrites;
+  startOver(admittedTo: readonly string[]): void;
+}
+
+export interface AcceptorHost extends ReadmissionHost {
   expect(successor: Lineage): void;
   refreshRecord(): void;
   adoptIncarnationRecords(incarnationRecords: readonly IncarnationRecord[]): void;

@@ -26,7 +26,7 @@ import {
   stableQuorum,
 } from "../../entries/group/quorum-entry.ts";
 import { clientKey, databaseOf } from "../../entries/keys/databases.ts";
-import type { Replica } from "../../entries/replica.ts";
+import { Replica } from "../../entries/replica.ts";
 import { assertRule } from "../assert-rule.ts";
 import { ClockKeeper } from "../clock/clock-keeper.ts";
 import { GroupFollower } from "../follower/group-follower.ts";
@@ -101,7 +101,8 @@ export class GroupState {
     const remembers = (known.rolledBack ?? known).syncedEpoch > 0 && known.copy === copy;
     // A rolled-back node counts as empty, so it gets a new incarnation at each start.
     const { incarnation } = known.syncedEpoch > 0 ? known : empty;
-    const admission = known.admittedTo && { admittedTo: known.admittedTo };
+    const { admittedTo, promised, before } = known;
+    const admission = admittedTo && { admittedTo, promised, before };
     const record = remembers ? { ...known, incarnation } : { ...empty, ...admission };
     this.#keeper = new RecordKeeper(record, () => this.clock.toStore());
     const holding = remembers && stored ? holdingOf(stored) : undefined;
@@ -242,9 +243,26 @@ export class GroupState {
 
   /** Makes this follower, which has no entries, an empty node. It still keeps its vote. */
   leaveGroup(): void {
-    const { promised, before } = this.record;
     assertRule(this.replica.newest === 0, "only a node without entries leaves its group");
-    this.resetFollower({ epoch: 0, replica: this.replica, watermark: 0, commitWatermark: 0 });
+    this.#becomeEmpty(this.replica);
+  }
+
+  /**
+   * Makes this removed node an empty one that belongs to the group of these members. One
+   * transaction drops the entries and stores the admission, so no crash leaves a possible founder.
+   */
+  startOver(admittedTo: readonly string[]): void {
+    assertRule(this.#leader === undefined, "a leader keeps its data");
+    this.stage(this.#follower.core.takeChange());
+    this.stage({ clearIncoming: true, adopt: true });
+    this.#becomeEmpty(new Replica());
+    if (INJECTED_BUG !== "return-founds") this.update({ ...this.record, admittedTo });
+    this.roster.forgetRemoval();
+  }
+
+  #becomeEmpty(replica: Replica): void {
+    const { promised, before } = this.record;
+    this.resetFollower({ epoch: 0, replica, watermark: 0, commitWatermark: 0 });
     this.update({ ...emptyRecord(randomId(this.options.random)), promised, before });
     this.schedule();
   }

@@ -3,12 +3,16 @@
 import type { Clock } from "#base/clock.ts";
 import { named } from "#base/terms.ts";
 import { startWatchdog } from "#base/watchdog.ts";
+import type { GroupRecord } from "../../contracts/protocol/group-record.ts";
 import type { HelloMessage, StateMessage } from "../../contracts/protocol/messages.ts";
-import { hasData } from "../../contracts/protocol/replica-state.ts";
+import { hasData, withKeptData } from "../../contracts/protocol/replica-state.ts";
+import { isRemoved, type Membership } from "../../entries/group/membership.ts";
 import type { Builds } from "../../links/builds.ts";
 import { dialLink } from "../../links/handshake.ts";
 import type { Network } from "../../links/network.ts";
+import { type Lineage, showsLosses } from "../rollback/history.ts";
 import { cannotJoin } from "./refusals.ts";
+import { hasMoved } from "./roster.ts";
 
 /** Asks a node for its state, and changes nothing there. */
 export const PRE_VOTE = { type: "preVote", group: 0, copy: 0, generation: 0 } as const;
@@ -24,6 +28,7 @@ export interface ProbeParts {
 }
 
 export interface Probed {
+  readonly address: string;
   readonly hello: HelloMessage;
   readonly state: StateMessage;
 }
@@ -45,7 +50,7 @@ export function probe(address: string, parts: ProbeParts): Promise<Probed> {
       link.send(PRE_VOTE);
     },
     message(state) {
-      if (state.type === "state" && hello !== undefined) resolve({ hello, state });
+      if (state.type === "state" && hello !== undefined) resolve({ address, hello, state });
     },
     closed(reason, refusal) {
       if (refusal === undefined) unreachable(reason);
@@ -62,26 +67,55 @@ export function probe(address: string, parts: ProbeParts): Promise<Probed> {
   });
 }
 
-/** Returns why this node can't join the group of the leader of this epoch, if it can't. */
-export function obstacleOf(
-  { hello, state }: Probed,
-  group: { readonly groupId: string; readonly epoch: number; readonly builds: Builds },
-): string | undefined {
-  const isOurs = state.identity?.groupId === group.groupId;
-  if (!group.builds.accepts(hello.featureLevelMax)) {
+/** The state of the leader that checks a node. */
+export interface Host {
+  readonly builds: Builds;
+  readonly group: {
+    readonly record: GroupRecord;
+    readonly roster: { readonly recorded: Membership | undefined };
+  };
+}
+
+/** Returns why this node can't join the leader's group, if it can't. */
+export function obstacleOf(probed: Probed, { builds, group }: Host): string | undefined {
+  const { hello, state } = probed;
+  const { identity, promised: epoch, history = [] } = group.record;
+  const isOurs = state.identity?.groupId === identity?.groupId;
+  if (!builds.accepts(hello.featureLevelMax)) {
     return "runs an earlier release; upgrade it first";
   }
-  if (hasData(state.voteState)) {
-    const whose = isOurs ? "old data of this group" : "the data of another group";
-    return `holds ${whose}; check the URL, or ${startEmpty()}`;
-  }
   const follows = state.leader !== "" && state.leader !== hello.address;
-  if ((follows && !isOurs) || state.promised > group.epoch) {
+  if (hasData(state.voteState)) {
+    const slot = state.voteState.provenance?.slot ?? -1;
+    if (!isOurs || !isRemoved(group.roster.recorded, slot)) {
+      const whose = isOurs ? "old data of this group" : "the data of another group";
+      return `holds ${whose}; check the URL, or ${startEmpty()}`;
+    }
+    const obstacle = obstacleToReturn(probed, { epoch, history });
+    if (obstacle !== undefined) return `holds old data of this group, ${obstacle}`;
+  } else if ((follows && !isOurs) || state.promised > epoch) {
     return `is a member of another group; check the URL, or ${startEmpty()}`;
   }
   if (follows) {
     // Data that is still on its way would bind the node to the slot that it was removed from.
     return `is still following ${state.leader} as a former member; try again in a few seconds`;
+  }
+  return undefined;
+}
+
+/** Why a removed node would not drop its data; see ../election/readmission.ts. */
+function obstacleToReturn({ address, hello, state }: Probed, leader: Lineage): string | undefined {
+  const { syncedEpoch: epoch, commitWatermark, provenance } = withKeptData(state.voteState);
+  const own = { epoch, commitWatermark, history: provenance?.history ?? [] };
+  if (!hello.hasDisk) return "in memory; restart it first";
+  if (hello.revision === undefined) {
+    return `which its release can't drop; upgrade it, or ${startEmpty()}`;
+  }
+  if (hasMoved(address, hello.address)) {
+    return `and its ${named("ADDRESS")} is ${hello.address}; add it under that address`;
+  }
+  if (epoch > leader.epoch || !showsLosses(own, leader)) {
+    return `and can't tell whether the group has lost any of those writes; ${startEmpty()}`;
   }
   return undefined;
 }

@@ -1,6 +1,6 @@
 /** The errors of a membership change. Except for `unconfirmed`, they mean that nothing changed. */
 import { KvError, refusal } from "#base/errors.ts";
-import { kvnodeAtNode, named } from "#base/terms.ts";
+import { kvnodeAtNode } from "#base/terms.ts";
 import { type GroupMember, MEMBERS_MAX } from "../../entries/group/membership.ts";
 
 export function nameOf({ name, address }: GroupMember): string {
@@ -82,8 +82,7 @@ export function hasOtherRole(member: GroupMember): KvError {
   const role = member.role === "read-only" ? "a read-only member" : "a voter";
   return refusal(
     "unsafe",
-    `${nameOf(member)} is already ${role}; to change that, remove it and add it again with an ` +
-      `empty ${named("DATA_DIR")}.`,
+    `${nameOf(member)} is already ${role}; to change that, remove it and add it again.`,
   );
 }
 

@@ -22,10 +22,7 @@ import { ownSlot } from "../members.ts";
 import { founders } from "./steps.ts";
 
 export function removalNotice(): string {
-  return (
-    "This node was removed from its group; stop it, or start it with an empty " +
-    `${named("DATA_DIR")} and add it again with kvnode member add.`
-  );
+  return "This node was removed from its group; stop it, or add it again with kvnode member add.";
 }
 
 /** The part of a group's state that its roster reads. */
@@ -53,6 +50,8 @@ export function hasMoved(expected: string, address: string): boolean {
 }
 
 export class Roster {
+  /** Whether this process has been a member. AUTO_JOIN must not undo its removal. */
+  hasBelonged = false;
   readonly #state: RosterHost;
   readonly #moves = new Map<number, Move>();
   /**
@@ -150,8 +149,15 @@ export class Roster {
 
   /** Called when a leader connects. Its membership supersedes all that were heard before. */
   led(membership: Membership | undefined): void {
+    this.hasBelonged = true;
     this.#heard.clear();
     this.hear(membership);
+  }
+
+  /** Called when this node gives up the slot that it was removed from. */
+  forgetRemoval(): void {
+    this.#wasRemoved = false;
+    this.#logged = false;
   }
 
   tick(): void {

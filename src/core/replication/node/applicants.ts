@@ -36,15 +36,13 @@ export class Applicants {
   }
 
   async #check(address: string): Promise<void> {
-    const { group, builds, clock } = this.#node;
+    const { clock } = this.#node;
     this.#canJoin.set(address, false);
     const probed = await this.#node.probe(address).catch(() => undefined);
-    const { identity, promised: epoch } = group.record;
-    if (probed === undefined || identity === undefined) {
+    if (probed === undefined) {
       clock.after(RETRY_MS, () => this.#canJoin.delete(address));
       return;
     }
-    const obstacle = obstacleOf(probed, { groupId: identity.groupId, epoch, builds });
-    this.#canJoin.set(address, obstacle === undefined);
+    this.#canJoin.set(address, obstacleOf(probed, this.#node) === undefined);
   }
 }

@@ -5,7 +5,7 @@
  * The replies also show whether this node was rolled back or removed, or must announce that it has
  * moved. An empty node also asks the nodes that dial it or that a reply names, so that it does not
  * bootstrap a second group; see Sightings. A group that was bootstrapped all the same finds out in
- * the same way, and takes no more writes.
+ * the same way, and takes no more writes. With AUTO_JOIN, these links carry the request to join.
  */
 
 import { type Cancel, type Clock, poll } from "#base/clock.ts";
@@ -127,7 +127,8 @@ export class MembershipCheck {
     const { leader, follower, roster, sightings } = node.group;
     node.applicants = this.#applicants.update();
     this.#report();
-    if ((leader ?? follower.leadership) !== undefined || roster.removed) {
+    this.#considerApplying();
+    if ((leader ?? follower.leadership) !== undefined || (roster.removed && !node.asksToJoin)) {
       this.#dialAtMs = clock.nowMs() + DIAL_AFTER_MS;
       this.#hangUp();
       sightings.clear();
@@ -145,6 +146,23 @@ export class MembershipCheck {
     this.#dialNew(namedNodes(node));
     if (this.#listing === "dialed") this.#warnIfUnlisted();
     this.#listing = this.#listing === "undialed" ? "dialed" : "checked";
+  }
+
+  /** The request is part of `hello`, so it needs new links. */
+  #considerApplying(): void {
+    const { node, logger } = this.#parts;
+    const { roster } = node.group;
+    const isOutside = roster.removed || node.notMember?.joinAt !== undefined;
+    if (!node.settings.autoJoin || node.hasApplied || !isOutside) return;
+    node.hasApplied = true;
+    if (!node.asksToJoin) return;
+    logger.info("member.applying");
+    // Replace each link before it closes, or a founder would lose its witness in between.
+    for (const [address, { link }] of [...this.#peers]) {
+      this.#dial(address);
+      link.close("this node asks to be added");
+    }
+    this.#dialNew(namedNodes(node));
   }
 
   /** A node with data is exempt: it knows its members, and may have moved to a new ADDRESS. */
@@ -192,6 +210,7 @@ export class MembershipCheck {
             peer.answered = true;
             this.#checkForOriginal(message);
             node.group.overheard(message);
+            if (isListedByLeader(message, node)) node.group.roster.hasBelonged = true;
             if (node.group.empty) node.group.sightings.saw(address, message.voteState);
             // A node that finds itself under another name may have been given another's ADDRESS.
             if (node.group.empty && this.#aliases.has(address)) this.#dialNew([own]);
@@ -201,6 +220,7 @@ export class MembershipCheck {
           }
         },
         closed: () => {
+          if (this.#peers.get(address) !== peer) return;
           this.#peers.delete(address);
           node.group.sightings.lost(address);
           this.#report();
@@ -250,7 +270,7 @@ export class MembershipCheck {
 
   #report(): void {
     const { node, logger } = this.#parts;
-    const { sightings, record } = node.group;
+    const { sightings, record, roster } = node.group;
     const obstacle = this.#obstacle();
     sightings.obstacle = obstacle;
     const verdict = [...this.#peers.values()].find(({ verdict }) => verdict)?.verdict;
@@ -258,7 +278,8 @@ export class MembershipCheck {
     const isBlocked = obstacle !== undefined && !(record.identity ?? record.admittedTo);
     node.notMember = verdict ?? (isBlocked ? { reason: obstacle } : undefined);
     const reason = node.notMember?.reason;
-    if (reason === undefined || reason === this.#logged) return;
+    const joinsByItself = verdict?.joinAt && node.settings.autoJoin && !roster.hasBelonged;
+    if (reason === undefined || reason === this.#logged || joinsByItself) return;
     this.#logged = reason;
     logger.warn("settings.differ", { reason });
   }
@@ -298,6 +319,18 @@ function whyUnlisted({ settings }: Node, aliases: ReadonlySet<string>): string |
   // A leader finds a node under any name, but the first one must recognize itself.
   if (alias !== members[0] || failoverMs === undefined) return undefined;
   return `${missing}, so this node will not create the group: set ${named("ADDRESS")} to ${alias}.`;
+}
+
+/**
+ * Whether this reply is from a leader that has this node as a member, although it may be unable to
+ * reach it. The entry of a `joining` member may still be lost, and must then be requested again.
+ */
+function isListedByLeader(reply: StateMessage, { settings }: Node): boolean {
+  const { leader, promised, voteState } = reply;
+  const isOwn = (address: string) => isSamePlace(address, settings.address);
+  const role = voteState.quorum.membership?.members.find(({ address }) => isOwn(address))?.role;
+  const leads = leader !== "" && voteState.led === promised && !voteState.empty;
+  return leads && role !== "joining" && addressesIn(reply).some(isOwn);
 }
 
 /** Tells the peer this node's address if it expects this node's data directory at another one. */

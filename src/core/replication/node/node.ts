@@ -111,6 +111,8 @@ export class Node {
   secondGroup: string | undefined;
   /** The addresses of the nodes that wait to be added, if this node leads; set by the same. */
   applicants: readonly string[] = [];
+  /** Whether this node has found that it is no member, and has AUTO_JOIN; set by the same. */
+  hasApplied = false;
   /** Called with the address of each node that opens a link to this one. */
   dialed: (address: string) => void = () => {};
   readonly #prober: CrashProber;
@@ -250,6 +252,12 @@ export class Node {
     if (this.settings.role === "worker") return false;
     const { leader, follower, roster } = this.group;
     return leader === undefined && follower.leadership === undefined && roster.removed;
+  }
+
+  /** Whether this node waits for the leader to add it. A process joins by itself at most once. */
+  get asksToJoin(): boolean {
+    if (!this.hasApplied) return false;
+    return !this.group.roster.hasBelonged || INJECTED_BUG === "removed-rejoins";
   }
 
   /** What an operator must do before this empty node can serve. No request waits for that. */
@@ -446,6 +454,11 @@ export class Node {
     return this.#inbound.dialers.map(({ address }) => address);
   }
 
+  /** Those of them that asked to be added when they opened their link. */
+  get askingToJoin(): readonly string[] {
+    return this.#inbound.dialers.flatMap(({ address, asksToJoin }) => (asksToJoin ? address : []));
+  }
+
   readonly accept = (link: Link): LinkEvents => this.#inbound.accept(link);
 
   #leaderLost({ node: leader, address }: HelloMessage, reason: string | undefined): void {
@@ -546,6 +559,9 @@ function createHello({ settings, storage, random, build }: NodeParts, node: Node
     instance: randomId(random),
     purpose: "replication",
     isChecking: false,
+    get asksToJoin() {
+      return node.asksToJoin;
+    },
     build: build?.id,
     // Release 0.8 would take a changed mark for another process.
     get clusterId() {

@@ -37,6 +37,19 @@ export function historyAfter(sources: readonly VoteState[], forced: boolean): En
   return [...earlier, { epoch: first.syncedEpoch, complete, last }].slice(-EPOCHS_KEPT);
 }
 
+/**
+ * Whether the histories alone tell if the newer state lacks a write that the older one knows to be
+ * committed. They do not without a common epoch, or where the sources may have had gaps.
+ */
+export function showsLosses(
+  older: Lineage & { readonly commitWatermark: number },
+  newer: Lineage,
+): boolean {
+  const fork = forkOf(older, newer);
+  if (fork === NO_FORK) return older.epoch === newer.epoch;
+  return older.commitWatermark <= fork.shared || older.commitWatermark > fork.last;
+}
+
 /** Compares two states from the latest epoch that both derive from. */
 export function forkOf(older: Lineage, newer: Lineage): Fork {
   const epochs = [...older.history.map(({ epoch }) => epoch), older.epoch];

@@ -55,7 +55,12 @@ export class GroupMembers implements MemberService {
     };
   }
 
-  async add(address: string, { readOnly }: { readonly readOnly: boolean }): Promise<MemberChange> {
+  /** With `ifAsking`, nothing changes unless the node still asks to join when it is checked. */
+  async add(
+    address: string,
+    options: { readonly readOnly: boolean; readonly ifAsking?: boolean },
+  ): Promise<MemberChange> {
+    const { readOnly, ifAsking } = options;
     const isAt = (member: GroupMember) => isSamePlace(member.address, address);
     const leader = await this.#settledLeader();
     const listed = this.#members().find(isAt);
@@ -68,8 +73,10 @@ export class GroupMembers implements MemberService {
       leader.quorum.membership?.revision !== revision
     ) {
       // The node may have been added and removed in the meantime, and then has data and a slot.
-      return this.add(address, { readOnly });
+      return this.add(address, options);
     }
+    const isAsking = probed.hello.asksToJoin && isSamePlace(probed.hello.address, address);
+    if (ifAsking && !isAsking) return this.#result(false, null);
     const { hello, group } = this.#node;
     const { instance, node: name } = probed.hello;
     const isSame = (member: GroupMember) =>
@@ -78,11 +85,7 @@ export class GroupMembers implements MemberService {
         instance;
     const same = this.#members().find(isSame);
     if (same !== undefined) return this.#addedBefore(same, readOnly);
-    const obstacle = obstacleOf(probed, {
-      ...leader.leadership.identity,
-      epoch: leader.epoch,
-      builds: this.#node.builds,
-    });
+    const obstacle = obstacleOf(probed, this.#node);
     if (obstacle !== undefined) throw refusals.cannotJoin(address, obstacle);
     const role = readOnly ? "read-only" : "joining";
     const sequence = leader.memberChanges.add({ address, name, role });
