@@ -270,7 +270,7 @@ export class MembershipCheck {
 
   #report(): void {
     const { node, logger } = this.#parts;
-    const { sightings, record, roster } = node.group;
+    const { sightings, record, roster, follower } = node.group;
     const obstacle = this.#obstacle();
     sightings.obstacle = obstacle;
     const verdict = [...this.#peers.values()].find(({ verdict }) => verdict)?.verdict;
@@ -278,7 +278,8 @@ export class MembershipCheck {
     const isBlocked = obstacle !== undefined && !(record.identity ?? record.admittedTo);
     node.notMember = verdict ?? (isBlocked ? { reason: obstacle } : undefined);
     const reason = node.notMember?.reason;
-    const joinsByItself = verdict?.joinAt && node.settings.autoJoin && !roster.hasBelonged;
+    const staysOut = roster.hasBelonged && follower.leadership === undefined;
+    const joinsByItself = verdict?.joinAt && node.settings.autoJoin && !staysOut;
     if (reason === undefined || reason === this.#logged || joinsByItself) return;
     this.#logged = reason;
     logger.warn("settings.differ", { reason });

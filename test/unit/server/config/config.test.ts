@@ -24,6 +24,7 @@ const TIMEOUT = "expected a duration from 1ms to 600s";
 const NAME = "expected 1 to 64 letters, digits, dots, hyphens or underscores.";
 const EMPTY = "is not allowed: it is empty: give it a value or leave it unset";
 const ADDRESS = "expected host:port or http://host:port, such as";
+const JOINING = { AUTO_JOIN: "true", ADDRESS: "b:5000", MEMBERS: "a:5000,b:5000" };
 
 /** Columns: the mistake, the environment, and the whole message or the part after the value. */
 const REFUSED: readonly (readonly [string, Texts, string])[] = [
@@ -117,6 +118,10 @@ const REFUSED: readonly (readonly [string, Texts, string])[] = [
     `EVICTION_DATABASES="${text}" is not allowed: expected database numbers from 0 to 15`,
   ]),
   ["databases without a policy", { EVICTION_DATABASES: "1" }, "EVICTION_DATABASES needs a policy"],
+  ["a switch in other words", { AUTO_JOIN: "always" }, "expected true or false."],
+  ["AUTO_JOIN without members", { AUTO_JOIN: "true", PEER_SECRET: "s" }, "AUTO_JOIN needs MEMBERS"],
+  ["AUTO_JOIN without a secret", JOINING, "AUTO_JOIN needs PEER_SECRET"],
+  ["AUTO_JOIN with a secret that is optional", { ...JOINING, PEER_SECRET: "s," }, "trailing comma"],
   ["a policy of Redis", { EVICTION: "allkeys-lru" }, "use its equivalent, lru."],
   ["Redis's default policy", { EVICTION: "NoEviction" }, "use its equivalent, none."],
   ["a policy that only Redis has", { EVICTION: "volatile-lfu" }, "the closest one, expiring-lru."],
@@ -383,4 +388,24 @@ test.each([
   ["4GiB", 16],
 ])("with MAX_MEMORY=%s, a value may have %d MiB", (MAX_MEMORY, mebibytes) => {
   expect(settingsOf({ MAX_MEMORY }).maxValueBytes).toBe(mebibytes * 2 ** 20);
+});
+
+describe("AUTO_JOIN", () => {
+  const env = { ...JOINING, PEER_SECRET: "new,old", FAILOVER_TIMEOUT: "2s" };
+
+  test.each([
+    ["true", true],
+    ["Yes", true],
+    ["1", true],
+    ["false", false],
+    ["off", false],
+  ])("takes %s", (AUTO_JOIN, autoJoin) => {
+    expect(settingsOf({ ...env, AUTO_JOIN }).autoJoin).toBe(autoJoin);
+  });
+
+  test("is off on a node that MEMBERS does not list, which still starts", () => {
+    const { settings, described } = readSettings({ env: { ...env, ADDRESS: "c:5000" } });
+    expect(settings).toMatchObject({ role: "follower", autoJoin: false });
+    expect(described.AUTO_JOIN).toBe("false (MEMBERS does not list this node)");
+  });
 });

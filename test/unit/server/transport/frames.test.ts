@@ -79,6 +79,7 @@ describe("hello", () => {
     ["calls~1f~B123~D~L6~4~2", { purpose: "calls", build: "123", hasDisk: true }],
     ["topics~1f~B123~L6~4~2", { purpose: "topics", build: "123" }],
     ["checking~1f~D~L6~4~2", { isChecking: true, hasDisk: true }],
+    ["1f~D~J~L6~4~2", { asksToJoin: true, hasDisk: true }],
   ] as const)("has the bytes of release 0.8: %s", (marked, facts) => {
     const hello = helloOf("n", { instance: "1f", featureLevelMax: 6, ...facts });
     expect(encode(hello)).toEqual(releasedFrame(marked));

@@ -1,0 +1,259 @@
+/** A removed member is added again with its old data. */
+import { describe, expect, test } from "bun:test";
+import { EPOCHS_KEPT, type GroupRecord } from "#core/contracts/protocol/group-record.ts";
+import type { LeadMessage } from "#core/contracts/protocol/messages.ts";
+import type { Link } from "#core/links/network.ts";
+import type { NodeSettings } from "#core/replication/options.ts";
+import { showsLosses } from "#core/replication/rollback/history.ts";
+import { kvErrorOf } from "../../../support/checks/kv-error.ts";
+import type { Member } from "../../../support/in-process/memory-cluster.ts";
+import { deleteAt } from "../../../support/in-process/writes.ts";
+import { Changing } from "./changing-cluster.ts";
+import { type DurableGroup, startDurable } from "./durable-group.ts";
+
+/** The last follower was removed, and the price has changed since. */
+async function afterRemoval(settings: Partial<NodeSettings> = {}) {
+  const world = await startDurable(3, settings);
+  const old = world.group.follower(1);
+  await world.group.remove("follower2");
+  await world.put("price", "2");
+  await world.group.clock.advance(1_000);
+  return { ...world, old };
+}
+
+/** Only the removed node has the acknowledged write `lost`. */
+async function afterLoss() {
+  const world = await startDurable(3, { failoverMs: undefined, defaultQuorum: false });
+  const { group, stop, restart } = world;
+  const [survivor, old] = [group.follower(0), group.follower(1)];
+  stop(survivor);
+  await world.put("lost", "7");
+  await group.clock.advance(1_000);
+  stop(group.leader, old);
+  restart(survivor);
+  await group.outcome(survivor.service.promote({ force: true }));
+  await group.outcome(survivor.service.configure({ writeQuorum: 0 }, { force: true }));
+  await group.remove("http://follower2");
+  restart(old);
+  return { ...world, old };
+}
+
+const priceOnDisk = ({ disk }: DurableGroup, member: Member) => disk(member).read("price")?.value;
+
+/** Calls `act` right after the commit that empties the disk. */
+function onceEmptied({ disk }: DurableGroup, member: Member, act: () => void): void {
+  const own = disk(member);
+  const keep = own.keep.bind(own);
+  own.keep = (changes) => {
+    keep(changes);
+    if (!own.empty) return;
+    own.keep = keep;
+    act();
+  };
+}
+
+describe("a removed member that is added again", () => {
+  test.each(["running", "restarted"])("has only the group's data, and votes (%s)", async (how) => {
+    const world = await afterRemoval();
+    const { group, old } = world;
+    const { incarnation } = old.node.group.record;
+    if (how === "restarted") world.restart(old);
+    await world.add(old);
+    await world.untilMembers(3);
+    expect(old.service.readLocal("price")?.value).toBe("2");
+    expect(old.node.group.record.slot).toBe(3);
+    expect(old.node.group.record.incarnation).not.toBe(incarnation);
+    expect(old.service.status()).toMatchObject({ removed: false, possibleLoss: [] });
+    world.stop(group.leader);
+    await group.untilLed();
+    await world.put("price", "3");
+  });
+
+  test("revives no key whose tombstone was purged while it was away", async () => {
+    const world = await afterRemoval();
+    const { group, old } = world;
+    await group.outcome(deleteAt(group.leader.service, "price"));
+    await group.untilHolds(() => group.leader.service.status().tombstones === 0);
+    await world.add(old);
+    await world.untilMembers(3);
+    expect(priceOnDisk(world, old)).toBeUndefined();
+  });
+
+  test("need not know of its removal, or of the elections since", async () => {
+    const world = await startDurable(3);
+    const old = world.group.follower(1);
+    world.stop(old);
+    await world.group.remove("http://follower2");
+    await world.elect(EPOCHS_KEPT - 1);
+    await world.put("price", "2");
+    old.create();
+    await world.add(old);
+    await world.untilMembers(3);
+    expect(priceOnDisk(world, old)).toBe("2");
+  });
+
+  test("returns although it has voted in a later epoch than its leader's", async () => {
+    const world = await afterRemoval();
+    const disk = world.disk(world.old);
+    world.stop(world.old);
+    const record = disk.recordOf(0) as GroupRecord;
+    disk.keep([{ group: 0, record: { ...record, promised: record.promised + 100 } }]);
+    world.restart(world.old);
+    await world.add(world.old);
+    await world.untilMembers(3);
+    expect(priceOnDisk(world, world.old)).toBe("2");
+  });
+
+  test("may change between voter and read-only member, any number of times", async () => {
+    const world = await afterRemoval();
+    for (const role of ["read-only", "voter", "read-only"]) {
+      await world.add(world.old, role === "read-only");
+      await world.untilMembers(3);
+      expect(world.group.roles()).toEndWith(`follower2:${role}`);
+      await world.group.remove("follower2");
+      await world.group.clock.advance(1_000);
+    }
+    expect(world.log.events().filter((event) => event === "member.removed")).toHaveLength(4);
+  });
+
+  test("keeps its data until its admission has committed", async () => {
+    const world = await afterRemoval({ failoverMs: undefined });
+    const { group, old } = world;
+    group.stall(0);
+    expect((await kvErrorOf(() => world.add(old))).outcome).toBe("indeterminate");
+    expect(priceOnDisk(world, old)).toBe("1");
+    group.resume(0);
+    await world.untilMembers(3);
+    expect(priceOnDisk(world, old)).toBe("2");
+  });
+
+  test("saves and reports the writes that the group has lost, before it drops them", async () => {
+    const world = await afterLoss();
+    const { old } = world;
+    const disk = world.disk(old);
+    disk.refusesFiles = true;
+    await world.add(old);
+    await world.group.clock.advance(5_000);
+    expect(world.log.events()).toContain("lost_writes.unsaved");
+    expect(disk.read("lost")?.value).toBe("7");
+    world.restart(old);
+    await world.group.clock.advance(5_000);
+    disk.refusesFiles = false;
+    await world.untilMembers(3);
+    expect(disk.read("lost")).toBeUndefined();
+    expect([...disk.files.values()]).toEqual(['{"key":"lost","value":7}\n']);
+    expect(old.service.status().possibleLoss?.join()).toContain("lost-writes-");
+  });
+
+  test("loses nothing while its disk is full, and goes on afterward", async () => {
+    const world = await afterRemoval();
+    const { conditions } = world.disk(world.old);
+    conditions.full = true;
+    await world.add(world.old);
+    await world.group.clock.advance(5_000);
+    expect(priceOnDisk(world, world.old)).toBe("1");
+    world.restart(world.old);
+    conditions.full = false;
+    await world.untilMembers(3);
+    expect(priceOnDisk(world, world.old)).toBe("2");
+  });
+
+  test("founds no group and keeps its vote if it crashes right after it was emptied", async () => {
+    const world = await afterRemoval();
+    const { group, old } = world;
+    const { promised } = group.leader.node.group.record;
+    const disk = world.disk(old);
+    onceEmptied(world, old, () => group.stall(1));
+    await world.add(old);
+    await group.untilHolds(() => disk.empty);
+    world.stop(group.leader, group.follower(0));
+    world.restart(old, { role: "leader", followers: [], writeQuorum: 0 });
+    await group.clock.advance(20_000);
+    expect(old.service.status().blank).toBe(true);
+    expect(old.node.group.record.promised).toBe(promised);
+    expect(disk.sizeOf(0)).toBe(0);
+  });
+});
+
+describe("a node keeps its data", () => {
+  async function refusalOf(world: DurableGroup, member: Member) {
+    const before = world.group.roles();
+    const { code, message } = await kvErrorOf(() => world.add(member));
+    await world.group.clock.advance(3_000);
+    expect([code, world.group.roles()]).toEqual(["cannot_join", before]);
+    expect(priceOnDisk(world, member)).toBe("1");
+    return message;
+  }
+
+  test("if too many elections have passed to tell whether it has lost writes", async () => {
+    const world = await afterRemoval();
+    await world.elect(EPOCHS_KEPT + 1);
+    expect(await refusalOf(world, world.old)).toContain("can't tell whether the group has lost");
+  });
+
+  test("if its release can't drop it", async () => {
+    const world = await afterRemoval();
+    Object.assign(world.old.node.hello, { revision: undefined });
+    expect(await refusalOf(world, world.old)).toContain("upgrade it");
+  });
+
+  test("if it is added under another name than its address", async () => {
+    const world = await afterRemoval();
+    Object.assign(world.old.node.hello, { address: "http://real" });
+    expect(await refusalOf(world, world.old)).toContain("add it under that address");
+  });
+
+  test("if it has the directory of a current member", async () => {
+    const world = await startDurable(3);
+    const copy = world.startNew("copy");
+    world.stop(copy);
+    world.disk(world.group.follower(0)).copy(world.disk(copy));
+    copy.create();
+    expect(await refusalOf(world, copy)).toContain("holds old data of this group; check the URL");
+  });
+
+  test("in memory, which a restart empties", async () => {
+    const group = await Changing.start(3);
+    await group.remove("follower2");
+    await group.clock.advance(1_000);
+    const adding = group.leader.service.members.add("http://follower2", { readOnly: false });
+    expect((await kvErrorOf(() => group.outcome(adding))).message).toContain("restart it first");
+  });
+
+  /** The `lead` that adds the removed node again, except for these changes. */
+  function leadWith({ group }: DurableGroup, member: object, change: Partial<LeadMessage>) {
+    const { record, roster } = group.leader.node.group;
+    const membership = roster.recorded as NonNullable<LeadMessage["membership"]>;
+    const added = { slot: 3, address: "http://follower2", name: "", role: "joining", ...member };
+    return {
+      ...{ type: "lead", group: 0, copy: 0, slot: 3, sharedUpTo: 0, forcedEpoch: 0 },
+      ...{ epoch: record.promised, identity: record.identity },
+      membership: { ...membership, nextSlot: 4, members: [...membership.members, added] },
+      ...change,
+    } as LeadMessage;
+  }
+
+  const foreign = { groupId: "other", members: [], firstQuorum: 1 };
+  test.each([
+    ["unless it is added", {}, {}, undefined],
+    ["if another new member's name resolves to it", { address: "http://new" }, {}, "1"],
+    ["if it is started in the place of a voter", { role: "voter" }, {}, "1"],
+    ["if the leader is of another group", {}, { identity: foreign }, "1"],
+    ["if the leader's history does not reach back to it", {}, { epoch: 2 ** 40 }, "1"],
+  ])("when a leader dials it, %s", async (_, member, change, price) => {
+    const world = await afterRemoval();
+    const link = { send: () => 0, close() {} } as unknown as Link;
+    world.old.node.group.message(link, "http://leader", leadWith(world, member, change));
+    await world.group.clock.advance(1_000);
+    expect(priceOnDisk(world, world.old)).toBe(price);
+  });
+});
+
+test.each([
+  ["the election took all of its committed writes", 10, true],
+  ["the sources may have had a gap at one of them", 11, false],
+  ["it has committed more than any source held", 13, true],
+])("whether a history shows all losses if %s", (_, commitWatermark, shows) => {
+  const newer = { epoch: 2, history: [{ epoch: 1, complete: 10, last: 12 }] };
+  expect(showsLosses({ epoch: 1, history: [], commitWatermark }, newer)).toBe(shows);
+});
