@@ -65,6 +65,10 @@ export interface MembershipParameters {
   readonly spares: number;
   /** Whether the write quorum follows the number of voters. */
   readonly defaultQuorum: boolean;
+  /** The fraction of the additions that are left to AUTO_JOIN. */
+  readonly autoJoinShare?: number;
+  /** Whether the epilogue ends with the return of a member whose writes the group has lost. */
+  readonly endsWithReturn?: boolean;
 }
 
 /** What runs of groups and clusters have in common. */
@@ -173,7 +177,12 @@ export function withMemberChanges(drawn: Parameters, random: Random): Parameters
     oldSlots: [],
     rates: Object.fromEntries(rates),
     faultsMs: logUniform(random, 2_000, 10_000),
-    membership: { spares: between(random, 1, 3), defaultQuorum },
+    membership: {
+      spares: between(random, 1, 3),
+      defaultQuorum,
+      autoJoinShare: pick(random, [0, 0, 0.3, 1]),
+      endsWithReturn: chance(random, 0.4),
+    },
   };
 }
 

@@ -30,6 +30,7 @@ import { playLoss } from "./losses/random-loss.ts";
 import { watchCommittedQuorums } from "./members/committed-quorums.ts";
 import { concludeChanges, haveMembersChanged } from "./members/conclusion.ts";
 import { makeMistake } from "./members/mistakes.ts";
+import { returnAfterLoss } from "./members/return-after-loss.ts";
 import type { Parameters } from "./parameters.ts";
 import { Recovery } from "./recovery.ts";
 import { judge, resultOf, type SimulatedRun } from "./result.ts";
@@ -182,13 +183,15 @@ function simulate({ world, clients, hotKeys, faults, playsEpilogue }: Parts): nu
   stopLooking();
   const unjudged = judge(world, world.keys, values);
   stopReviving();
-  if (playsEpilogue) {
-    const late = lateStageOf(world, recovery);
-    restoreDisks(late);
-    makeMistake(world, late);
-  }
+  if (playsEpilogue) playEnding(world, lateStageOf(world, recovery));
   world.bulk.conclude();
   return undecided + unjudged;
+}
+
+function playEnding(world: World, late: LateStage<Member>): void {
+  if (world.parameters.membership?.endsWithReturn && returnAfterLoss(world, late)) return;
+  restoreDisks(late);
+  makeMistake(world, late);
 }
 
 function lateStageOf(world: World, recovery: Recovery): LateStage<Member> {

@@ -53,6 +53,8 @@ export const RULES = {
   equal: "all replicas converge after the faults heal",
   progress: "writes succeed after the faults heal",
   members: "every change of members completes, all members agree, and removed nodes know it",
+  returned: "a removed node drops its data only after a leader has committed its new admission",
+  rejoined: "a process that was removed does not join by itself",
   one: "after an operator's mistake is corrected, one group has every acknowledged write",
   calm: "a node that reconnects does not depose a leader that has its quorum",
   settled: "elections stop once the faults do, and a leader gives up only after FAILOVER_TIMEOUT",

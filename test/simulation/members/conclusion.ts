@@ -1,8 +1,10 @@
 /**
  * The liveness check of membership changes. After the faults heal, every change that was started
- * must complete, all members must agree, and removed nodes must know that they were.
+ * must complete, all members must agree, and removed nodes must know that they were. A process with
+ * AUTO_JOIN must have joined, unless it was removed or its data is too old.
  */
-import { isRemoved, type Membership } from "#core/entries/group/membership.ts";
+import { hasNeverVoted, isRemoved, type Membership } from "#core/entries/group/membership.ts";
+import { showsLosses } from "#core/replication/rollback/history.ts";
 import type { SimulatedProcess } from "#playground/simulation/group-machine.ts";
 import type { Recovery } from "../recovery.ts";
 import type { World } from "../world/world.ts";
@@ -20,6 +22,7 @@ export function concludeChanges(
   const agree = world.pollUntil(() => {
     // A leader that is being removed hands over.
     if (world.leader === undefined) recovery.untilWritable();
+    helpLearner(world);
     problem = operators.busy ? "a request has no response" : disagreementIn(world);
     return problem === undefined;
   }, AGREEMENT_MS);
@@ -32,9 +35,48 @@ export function concludeChanges(
     const member = members.find(({ address }) => machineAt(address) === machine.slot);
     machine.counts = member?.role === "voter";
     machine.retired = member === undefined;
+    machine.autoJoin = false;
     if (machine.retired) machine.kill("process");
   }
   recovery.untilWritable();
+}
+
+/** Does what the errors advise if a removed node has been added, but can't return as it is. */
+function helpLearner(world: World): void {
+  const { leader } = world;
+  const learner = leader?.node.group.roster.members.find((member) => {
+    const { process } = world.machine(machineAt(member.address));
+    const holdsOldData = process && process.node.group.record.slot < member.slot;
+    if (!holdsOldData || !hasNeverVoted(member) || !hasData(process)) return false;
+    return process.node.settings.address !== member.address || isTooOld(process, leader);
+  });
+  if (learner === undefined) return;
+  const machine = world.machine(machineAt(learner.address));
+  world.trace.log(`operator: restart ${machine.id} empty at ${learner.address}`);
+  machine.kill("process");
+  machine.loseDisk();
+  machine.address = learner.address;
+  machine.start();
+}
+
+function hasData({ node: { group } }: SimulatedProcess): boolean {
+  return !group.empty || group.rolledBack;
+}
+
+/** Whether it can't tell if the group has lost any of its writes. */
+function isTooOld(process: SimulatedProcess, leader: SimulatedProcess): boolean {
+  const lineageOf = ({ node: { group } }: SimulatedProcess) => {
+    const { syncedEpoch: epoch, commitWatermark } = group.record.rolledBack ?? group.record;
+    return { epoch, commitWatermark, history: group.record.history ?? [] };
+  };
+  return hasData(process) && !showsLosses(lineageOf(process), lineageOf(leader));
+}
+
+/** Whether AUTO_JOIN must still add this node, which is no member. */
+function isDueToJoin(process: SimulatedProcess, leader: SimulatedProcess): boolean {
+  const { settings, group } = process.node;
+  const mayAsk = settings.autoJoin && !group.roster.hasBelonged && !group.rolledBack;
+  return mayAsk && !isTooOld(process, leader);
 }
 
 /** Whether a member was added or removed, which a new address does not count as. */
@@ -49,11 +91,14 @@ export function haveMembersChanged({ processes, parameters: { nodes } }: World):
 function disagreementIn({ leader, processes }: World): string | undefined {
   const group = leader?.node.group;
   const membership = group?.roster.unmoved;
-  if (group?.leader === undefined || membership === undefined) return "there is no leader";
+  if (!leader || group?.leader === undefined || !membership) return "there is no leader";
   const { changing, settled } = group.leader.memberChanges;
   if (changing !== undefined || !settled) {
-    return `${leader?.name} has not completed ${JSON.stringify(membership)}`;
+    return `${leader.name} has not completed ${JSON.stringify(membership)}`;
   }
+  const machines = membership.members.map(({ address }) => machineAt(address));
+  const due = processes.find((one) => !machines.includes(one.slot) && isDueToJoin(one, leader));
+  if (due !== undefined) return `${due.name} has AUTO_JOIN, but has not been added`;
   return processes.map((process) => errorOf(process, membership)).find(Boolean);
 }
 

@@ -1,6 +1,7 @@
 /**
  * Simulated operators, who add, remove, replace and move members during faults. They do not wait
- * for each other, and they leave a removed node running until they need its machine again.
+ * for each other, and they leave a removed node running until they need its machine again. It then
+ * returns empty or with its old data, by their command or by AUTO_JOIN.
  */
 import { type GroupMember, isVoter } from "#core/entries/group/membership.ts";
 import type { SimulatedProcess } from "#playground/simulation/group-machine.ts";
@@ -41,14 +42,19 @@ export class MemberOperators {
     };
   }
 
-  /** Adds a machine that some leader does not list. Usually it is erased first, if that is safe. */
+  /** Adds a machine that some leader does not list. It may be erased first, if that is safe. */
   add({ readOnly }: { readonly readOnly: boolean }, added?: () => void): void {
     const { world, random } = this.#parts;
     const process = this.#leader();
     const outside = world.machines.filter((member) => process && !lists(process, member));
     if (process === undefined || outside.length === 0) return;
     const member = pick(random, outside);
-    if (chance(random, 0.9)) this.#recycle(member);
+    if (chance(random, member.disk === undefined ? 0.9 : 0.4)) this.#recycle(member);
+    if (!readOnly && chance(random, world.parameters.membership?.autoJoinShare ?? 0)) {
+      this.#restartToJoin(process, member);
+      added?.();
+      return;
+    }
     const { address } = member;
     const what = `add ${address}${readOnly ? " as read-only" : ""}`;
     const act = () => process.service.members.add(address, { readOnly });
@@ -83,6 +89,16 @@ export class MemberOperators {
     member.moving = true;
     member.address = `http://node${member.slot}-${++this.#moves}`;
     world.trace.log(`node${member.slot} moves to ${member.address}`);
+  }
+
+  /** From now on, the machine joins whenever it restarts, so the group may get any larger size. */
+  #restartToJoin(leader: SimulatedProcess, member: Member): void {
+    const { world, victims, injector } = this.#parts;
+    const isDefault = leader.node.group.roster.unmoved?.defaultQuorum === true;
+    if (!victims.allowsVoters(world.machines.length, isDefault)) return;
+    world.trace.log(`operator: restart ${member.id} with AUTO_JOIN`);
+    member.autoJoin = true;
+    injector.die(member, "process");
   }
 
   get #pending(): Request[] {

@@ -2,7 +2,7 @@
  * Schedules in which the members change. src/core/replication/membership/DESIGN.md has their
  * traces.
  */
-import { memberAt } from "#core/entries/group/membership.ts";
+import { isVoter, memberAt } from "#core/entries/group/membership.ts";
 import type { InspectedDisk } from "../world/inspected-disk.ts";
 import { ALONE, addressOf } from "../world/member.ts";
 import type { Stage } from "./stage.ts";
@@ -154,4 +154,78 @@ export function volumeCopied(stage: Stage): void {
   stage.until("the read is answered", stage.ask(0, "read", "k0"));
   stage.wipe(1);
   copy.counts = false;
+}
+
+/** Removes the member, and leaves it time to notice. */
+function removeAt(stage: Stage, leader: number, removed: number): void {
+  stage.removeMember(leader, removed);
+  stage.until(`${removed} is removed`, () => {
+    return stage.at(removed).process?.node.removed === true;
+  });
+  stage.pass(SETTLE_MS);
+}
+
+function restartToJoin(stage: Stage, slot: number): void {
+  stage.at(slot).autoJoin = true;
+  stage.kill(slot);
+  stage.start(slot);
+}
+
+function untilVoters(stage: Stage, voters: number): void {
+  // A node first asks for its group after two seconds.
+  stage.pass(2_500);
+  stage.until(`there are ${voters} voters`, () => {
+    const membership = stage.membershipAt(0);
+    return (
+      membership?.outgoing === undefined && membership?.members.filter(isVoter).length === voters
+    );
+  });
+  stage.pass(SETTLE_MS);
+}
+
+/** The name of node 1 resolves to the removed node 2. */
+export function removedMisdialed(stage: Stage): void {
+  removeAt(stage, 0, 2);
+  stage.misroute(1, 2);
+  stage.breakLink(0, 1);
+  stage.pass(1_000);
+}
+
+/** The founder is removed and added again. It lists only itself, and crashes once it is empty. */
+export function returnInterrupted(stage: Stage): void {
+  stage.until("the write is acknowledged", stage.ask(0, "write", "k0"));
+  elect(stage, 1, [0, 2]);
+  removeAt(stage, 1, 0);
+  const founder = stage.at(0);
+  stage.addMember(1, 0);
+  stage.until("0 has dropped its data", () => founder.disk?.empty === true);
+  stage.cut([0], [1, 2]);
+  stage.kill(0);
+  founder.configured = ALONE;
+  stage.start(0);
+  founder.configured = undefined;
+  stage.pass(5_000);
+  tryToWrite(stage, 0);
+}
+
+/** Node 2 returns on its old data, and crashes at its first attempt to drop it. */
+export function returnRepeated(stage: Stage): void {
+  removeAt(stage, 0, 2);
+  stage.until("the write is acknowledged", stage.ask(0, "write", "k0"));
+  stage.dieAtNextCommit(2);
+  stage.addMember(0, 2);
+  stage.until("2 has crashed", () => !stage.isRunning(2));
+  stage.start(2);
+  untilVoters(stage, 3);
+}
+
+/** From three nodes to five and back with AUTO_JOIN, and to five again once they restart. */
+export function scaledTwice(stage: Stage): void {
+  for (const slot of [3, 4]) restartToJoin(stage, slot);
+  untilVoters(stage, 5);
+  for (const slot of [4, 3]) removeAt(stage, 0, slot);
+  stage.until("the write is acknowledged", stage.ask(0, "write", "k0"));
+  stage.pass(5_000);
+  for (const slot of [3, 4]) restartToJoin(stage, slot);
+  untilVoters(stage, 5);
 }

@@ -36,7 +36,7 @@ test("every injected bug has a schedule that detects it", () => {
 const RULES = [
   ...["backwards", "held", "lost", "linearizable", "equal", "batch", "calm", "downtime"],
   ...["busy", "prefers", "order", "collection", "settled", "blocked", "forwarded", "confirmed"],
-  ...["cached", "file", "counted", "absolute", "flush"],
+  ...["cached", "file", "counted", "absolute", "flush", "returned", "rejoined", "saved"],
 ];
 
 test.each(WITH_BUG)("the schedule %s detects its injected bug", async (name, finds) => {

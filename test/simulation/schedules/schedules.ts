@@ -249,6 +249,26 @@ export const SCHEDULES = {
     play: members.removedCampaigns,
   },
   "read-in-joint": { finds: "read-by-one-half", needs: CHANGING, play: members.readInJoint },
+  "removed-misdialed": {
+    finds: "return-unadmitted",
+    needs: CHANGING,
+    play: members.removedMisdialed,
+  },
+  "return-interrupted": {
+    finds: "return-founds",
+    needs: CHANGING,
+    play: members.returnInterrupted,
+  },
+  "return-repeated": {
+    finds: "return-unsaved",
+    needs: { ...THREE, ...EPILOGUE, membership: { ...CHANGING.membership, endsWithReturn: true } },
+    play: members.returnRepeated,
+  },
+  "scaled-twice": {
+    finds: "removed-rejoins",
+    needs: { ...AUTOMATIC, membership: { spares: 2, defaultQuorum: false } },
+    play: members.scaledTwice,
+  },
   "slot-given-twice": {
     finds: undefined,
     needs: { ...CHANGING, ...EPILOGUE, membership: { spares: 2, defaultQuorum: false } },

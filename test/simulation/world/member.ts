@@ -7,6 +7,7 @@ import { checkLoneData, LoneDataError } from "#core/replication/node/lone-data.t
 import { MembershipCheck } from "#core/replication/node/membership-check.ts";
 import type { Node, NodeParts } from "#core/replication/node/node.ts";
 import type { NodeSettings } from "#core/replication/options.ts";
+import { AutoJoin } from "#core/routing/group/auto-join.ts";
 import {
   GroupMachine,
   type GroupWorld,
@@ -41,6 +42,7 @@ export interface Surroundings extends GroupWorld {
   readonly bulk: BulkTransfers;
   readonly upgrades: Upgrades;
   readonly hasLostFounder: boolean;
+  readonly machines: readonly Member[];
   died(member: Member): void;
   logged(event: string, member: Member): void;
   broken(rule: "settled" | "timers", message: string): void;
@@ -55,6 +57,8 @@ export class Member extends GroupMachine {
   counts: boolean;
   /** Whether it was ever erased after a removal. */
   recycled = false;
+  /** Whether its next starts have AUTO_JOIN, and all machines in MEMBERS. */
+  autoJoin = false;
   /** Set once it is switched off for good. */
   retired = false;
   /** Set while only its data directory says who it is, because the group has its old address. */
@@ -123,6 +127,7 @@ export class Member extends GroupMachine {
 
   protected override run(node: Node, parts: NodeParts): void {
     const createCheck = () => new MembershipCheck({ ...parts, node, clock: node.clock });
+    if (this.#world.parameters.membership) new AutoJoin(node, parts.logger).start();
     if (this.configured === undefined) {
       super.run(node, parts);
       if (this.#world.parameters.membership) createCheck().start();
@@ -159,7 +164,7 @@ export function addressOf(slot: number): string {
   return `http://node${slot}`;
 }
 
-function settingsOf(world: Surroundings, { slot, address }: Member): NodeSettings {
+function settingsOf(world: Surroundings, { slot, address, autoJoin }: Member): NodeSettings {
   const { parameters } = world;
   // With outdated FOLLOWERS, an empty ROLE=leader would create a second group from erased nodes.
   const bootstraps = slot === 0 && !world.hasLostFounder;
@@ -173,6 +178,8 @@ function settingsOf(world: Surroundings, { slot, address }: Member): NodeSetting
     cluster: "simulation",
     role: bootstraps ? "leader" : "follower",
     followers: bootstraps ? others : [],
+    members: autoJoin ? world.machines.map((machine) => machine.address) : undefined,
+    autoJoin,
     defaultQuorum: parameters.membership?.defaultQuorum,
     writeQuorum,
     minDelayMs,

@@ -191,6 +191,7 @@ describe("a refused setting", () => {
 describe("the settings", () => {
   test("have working defaults", () => {
     expect(settingsOf({})).toEqual<object>({
+      autoJoin: false,
       warmUpMs: 0,
       security: {
         tls: {},
