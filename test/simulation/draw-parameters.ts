@@ -40,6 +40,14 @@ export function drawParameters(seed: number, requested?: ScheduleName | "none"):
   return { ...drawn, ...FOR_SCHEDULES, ...needs, schedule };
 }
 
+/** Whether operators both remove and add members that have disks, in a run without a schedule. */
+export function hasReturns(seed: number): boolean {
+  const { membership, durable, rates } = drawParameters(seed, "none");
+  const adds = rates.addMember + rates.addReadOnly > 0;
+  const changes = rates.replaceMember > 0 || (adds && rates.removeMember > 0);
+  return membership !== undefined && durable && changes;
+}
+
 /** In a run with a loss, the group must be able to commit without one of its followers. */
 function mayLoseWrites(drawn: Parameters): Parameters {
   const random = drawLoss(drawn.seed, LOSING);

@@ -13,6 +13,7 @@ import { ProgressLine } from "./command/progress.ts";
 import { count, formatRun, formatSums } from "./command/report.ts";
 import { printTable } from "./command/table.ts";
 import { Workers } from "./command/workers.ts";
+import { hasReturns } from "./draw-parameters.ts";
 import { hasFlushes } from "./flush-clients.ts";
 import { INJECTED_BUGS } from "./injected-bugs.ts";
 
@@ -41,7 +42,7 @@ async function search(options: SimulateOptions): Promise<number> {
   using workers = new Workers({ size: options.workers });
   const done = await runPool({
     ...options,
-    includes: options.onlyFlushes ? hasFlushes : undefined,
+    includes: options.only && { flushes: hasFlushes, returns: hasReturns }[options.only],
     run: (seed, bug) => workers.run({ seed, bug, partitioned, usesSchedules }),
     progress: ({ runs, sums }) => {
       const speed = `${(runs / line.seconds).toFixed(0)} runs/s`;

@@ -39,6 +39,9 @@ export interface RunSums extends BulkSums {
   probes: number;
   /** Runs that ended with other members than they began with. */
   changedGroups: number;
+  /** Removed nodes that dropped their data to return, and nodes that were added by AUTO_JOIN. */
+  returns: number;
+  autoJoins: number;
   /** Elections that may have lost writes, and those of them in the middle of a catch-up. */
   lossyElections: number;
   lossyMidway: number;
@@ -51,7 +54,7 @@ const CHECK_STEPS_MAX = 300_000;
 export function resultOf(
   world: CollectionWorld,
   run: Pick<RunSums, "faults" | "undecided" | "sharedWrites" | "probes"> &
-    Partial<Pick<RunSums, "sharedBatches" | "changedGroups">>,
+    Partial<Pick<RunSums, "sharedBatches" | "changedGroups" | "returns" | "autoJoins">>,
 ): SimulatedRun {
   const { faults, undecided, sharedWrites, probes, sharedBatches = 0, changedGroups = 0 } = run;
   const { parameters, violation, trace, log, clock, steps } = world;
@@ -77,6 +80,8 @@ export function resultOf(
       sharedWrites,
       probes,
       changedGroups,
+      returns: run.returns ?? 0,
+      autoJoins: run.autoJoins ?? 0,
       lossyElections: world.collections.loss.elections,
       lossyMidway: world.collections.loss.electionsMidway,
       ...world.bulk.sums,

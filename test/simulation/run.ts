@@ -83,7 +83,8 @@ export function runSeed(options: RunOptions): RunResult {
   const undecided = simulate({ world, clients, hotKeys, faults, playsEpilogue });
   const sums = { faults: faults.count, undecided, sharedBatches: hotKeys.sharedBatches };
   const changedGroups = Number(haveMembersChanged(world));
-  const result = resultOf(world, { changedGroups, ...sums, ...world.forwarded.sums });
+  const members = { changedGroups, ...world.admissions.sums };
+  const result = resultOf(world, { ...members, ...sums, ...world.forwarded.sums });
   return { ...result, parameters };
 }
 

@@ -19,8 +19,8 @@ export interface SimulateOptions {
   readonly listsBugs: boolean;
   /** Whether every tenth seed starts with a schedule. */
   readonly usesSchedules: boolean;
-  /** Skip the seeds whose runs have no flushes. */
-  readonly onlyFlushes: boolean;
+  /** If set, skip the seeds whose runs have none of these. */
+  readonly only: "flushes" | "returns" | undefined;
   /** Search for these injected bugs, and print how many seeds each one needs. */
   readonly measuredBugs: readonly InjectedBug[] | undefined;
   readonly bug: InjectedBug | undefined;
@@ -43,6 +43,7 @@ interface Flags {
   table?: true | InjectedBug[];
   schedules: boolean;
   flushes?: boolean;
+  returns?: boolean;
 }
 
 /** Exits with code 2 if an option is invalid. */
@@ -54,6 +55,7 @@ export function readOptions(args: readonly string[]): SimulateOptions {
   const defaultRuns = replays ? 1 : isTimed ? Number.POSITIVE_INFINITY : DEFAULT_RUNS;
   const named = Array.isArray(flags.table) ? flags.table : [flags.bug ?? ""];
   const partitioned = flags.partitioned ?? named.some((bug) => Object.hasOwn(CLUSTER_BUGS, bug));
+  const only = (["flushes", "returns"] as const).find((name) => flags[name]);
   return {
     seed: flags.seed ?? 1,
     runs: flags.runs ?? (flags.bug === undefined ? defaultRuns : BUG_SEARCH_RUNS),
@@ -63,8 +65,8 @@ export function readOptions(args: readonly string[]): SimulateOptions {
     detail: flags.detail === true,
     partitioned,
     listsBugs: flags.bugs === true,
-    usesSchedules: flags.schedules && !flags.flushes,
-    onlyFlushes: flags.flushes === true,
+    usesSchedules: flags.schedules && only === undefined,
+    only,
     measuredBugs: flags.table === true ? bugsOf(partitioned) : flags.table,
     bug: flags.bug,
   };
@@ -104,6 +106,7 @@ function createCommand(): Command {
     )
     .option("--no-schedules", "start no run with a scripted schedule")
     .option("--flushes", "run only the seeds that have flushes; implies --no-schedules")
+    .option("--returns", "the same for the seeds in which removed members may return")
     .option(
       "--table [names...]",
       "search for these bugs or all, without schedules, and print the design document's table",

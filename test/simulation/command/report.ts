@@ -25,6 +25,7 @@ export function formatSums(sums: RunSums | undefined): string {
   }
   if (sums.changedGroups > 0) {
     parts.push(`${count(sums.changedGroups)} groups changed their members`);
+    parts.push(`${count(sums.returns)} returns on old data`, `${count(sums.autoJoins)} auto-joins`);
   }
   if (sums.lossyElections > 0) {
     const midway = `${count(sums.lossyMidway)} in the middle of a catch-up`;

@@ -20,6 +20,7 @@ interface Admission {
 }
 
 export class Admissions {
+  readonly sums = { returns: 0, autoJoins: 0 };
   readonly #world: World;
   readonly #all: Admission[] = [];
   /** The newest admission that each process has proposed or inherited as leader. */
@@ -50,6 +51,7 @@ export class Admissions {
 
   /** Called when this leader has committed the admission of a node that asked for it. */
   joinedAt(leader: SimulatedProcess): void {
+    this.sums.autoJoins += 1;
     const { formerMember } = this.#newest.get(leader) ?? {};
     if (formerMember === undefined) return;
     this.#world.broken("rejoined", `${formerMember} has joined by itself after its removal`);
@@ -79,6 +81,7 @@ export class Admissions {
   }
 
   #checkDrop({ name, slot: machine }: SimulatedProcess, oldSlot: number): void {
+    this.sums.returns += 1;
     const replacesOldSlot = ({ slot, slots }: Admission) =>
       slot > oldSlot && !slots.includes(oldSlot);
     const own = this.#all.filter((admission) => admission.machine === machine);

@@ -17,6 +17,12 @@ interface Request {
   readonly voters: -1 | 0 | 1;
 }
 
+interface Addition {
+  readonly readOnly: boolean;
+  /** The machines to choose from. The default is all. */
+  readonly among?: readonly Member[];
+}
+
 export class MemberOperators {
   readonly #parts: ScenarioParts;
   readonly #requests = new Set<Request>();
@@ -43,13 +49,14 @@ export class MemberOperators {
   }
 
   /** Adds a machine that some leader does not list. It may be erased first, if that is safe. */
-  add({ readOnly }: { readonly readOnly: boolean }, added?: () => void): void {
+  add({ readOnly, among }: Addition, added?: () => void): void {
     const { world, random } = this.#parts;
     const process = this.#leader();
-    const outside = world.machines.filter((member) => process && !lists(process, member));
+    const machines = among ?? world.machines;
+    const outside = machines.filter((member) => process && !lists(process, member));
     if (process === undefined || outside.length === 0) return;
     const member = pick(random, outside);
-    if (chance(random, member.disk === undefined ? 0.9 : 0.4)) this.#recycle(member);
+    if (chance(random, member.disk === undefined ? 0.9 : 0.3)) this.#recycle(member);
     if (!readOnly && chance(random, world.parameters.membership?.autoJoinShare ?? 0)) {
       this.#restartToJoin(process, member);
       added?.();
@@ -67,7 +74,9 @@ export class MemberOperators {
     const member: GroupMember = pick(this.#parts.random, process.node.group.roster.members);
     const what = `remove ${member.address}`;
     const act = () => process.service.members.remove(member.address);
-    this.#request({ process, voters: member.role === "read-only" ? 0 : -1 }, { what, act });
+    const succeeded = () => this.#mayAddAgain(member);
+    const voters = member.role === "read-only" ? 0 : -1;
+    this.#request({ process, voters }, { what, act, succeeded });
   }
 
   replace(): void {
@@ -89,6 +98,14 @@ export class MemberOperators {
     member.moving = true;
     member.address = `http://node${member.slot}-${++this.#moves}`;
     world.trace.log(`node${member.slot} moves to ${member.address}`);
+  }
+
+  /** As after a scale-down that is rolled back. */
+  #mayAddAgain({ address }: GroupMember): void {
+    const { world, random } = this.#parts;
+    const among = [world.machine(machineAt(address))];
+    const add = () => this.add({ readOnly: chance(random, 0.2), among });
+    if (chance(random, 0.7)) world.clock.after(logUniform(random, 1, 1_000), add);
   }
 
   /** From now on, the machine joins whenever it restarts, so the group may get any larger size. */

@@ -67,7 +67,7 @@ export class World extends SimulatedWorld<Member> {
   readonly forwarded: ForwardedClients;
   readonly candidates: Candidates;
   readonly upgrades: Upgrades;
-  readonly #admissions = new Admissions(this);
+  readonly admissions = new Admissions(this);
   /** Called after each step of any process. */
   readonly observers: ((process: SimulatedProcess) => void)[] = [];
   /** The lowest write quorum that was ever requested. */
@@ -179,7 +179,7 @@ export class World extends SimulatedWorld<Member> {
       this.broken("rollback", `${process.name} believes that it was rolled back`);
     }
     this.upgrades.stepped(process, node.featureLevel, disk);
-    if (this.parameters.membership !== undefined) this.#admissions.stepped(process);
+    if (this.parameters.membership !== undefined) this.admissions.stepped(process);
     // Until a rolled-back node hears from another, it shows the data of its copy.
     if (this.restoring || disk?.outdated) return;
     checkStoredReplicas(this, node, disk);
@@ -202,7 +202,7 @@ export class World extends SimulatedWorld<Member> {
 
   logged(event: string, member: Member): void {
     this.events.add(event);
-    if (event === "member.joined" && member.process) this.#admissions.joinedAt(member.process);
+    if (event === "member.joined" && member.process) this.admissions.joinedAt(member.process);
     if (event !== "clock.advanced") return;
     if (member.process?.node.group.roster.voterAddresses.length !== 1) return;
     if (member.wallErrorMs > member.storedWallErrorMs) this.wrongClockTrustedAtMs = this.trueMs;
