@@ -67,6 +67,8 @@ export const LISTED = {
     "unit/core/controller/election/election.test.ts",
     "unit/core/engine/gaining.test.ts",
     "unit/core/engine/quick-flush.test.ts",
+    "unit/core/replication/auto-join.test.ts",
+    "unit/core/replication/readmission.test.ts",
     "unit/core/replication/unreliable-peers.test.ts",
     "unit/core/routing/delete-prefix.test.ts",
     "unit/core/storage/compaction.test.ts",
@@ -118,6 +120,7 @@ export const LISTED = {
     "redis/collections/many-promotions.test.ts",
     "redis/large-flushes.test.ts",
     "redis/saturation.test.ts",
+    "upgrade/returning.test.ts",
   ],
 };
 
@@ -144,6 +147,7 @@ export const EXTENDED = [
   "test/process/max-memory.test.ts",
   "test/process/member-command.test.ts",
   "test/process/members/guides.test.ts",
+  "test/process/members/returning.test.ts",
   "test/process/members/under-load.test.ts",
   "test/process/nearly-full-disk.test.ts",
   "test/process/runaway-scripts.test.ts",

@@ -106,9 +106,9 @@ const ADD_DOC: RouteDoc = {
   tag: "cluster",
   summary: "Add a member",
   description:
-    "Adds a running, empty node as a learner. Unless it is read-only, it becomes a voter when " +
-    "it has caught up; `GET /members` shows its progress. Works at any member, and is safe to " +
-    "repeat.",
+    "Adds a running node that is empty or was removed, as a learner. Unless it is read-only, it " +
+    "becomes a voter when it has caught up; `GET /members` shows its progress. Works at any " +
+    "member, and is safe to repeat.",
   body: { schema: ADDITION },
   answer: { description: "The node is a member.", schema: MEMBER_CHANGE },
   errors: [...CHANGE_ERRORS, "cannot_join", "too_large"],

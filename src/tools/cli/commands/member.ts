@@ -20,7 +20,7 @@ import {
 const TIMEOUT_MS = 20_000;
 const WAIT = "how long to wait while the node makes no progress";
 const NODE = ["<node>", "the member's name or address", asOption(parseMember)] as const;
-const NEW_NODE = ["<url>", "the address of a running, empty node", asOption(parseAddress)] as const;
+const NEW_NODE = ["<url>", "a running node, empty or removed", asOption(parseAddress)] as const;
 const allExamples = () => [
   kvnode("member list"),
   kvnode("member add db4:5000 --node db1:5000"),
