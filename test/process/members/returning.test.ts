@@ -27,7 +27,7 @@ async function joinTwo(group: ChangingGroup): Promise<GroupNode[]> {
   return nodes;
 }
 
-test("a single node grows to three by itself, and a removed one returns when it restarts", async () => {
+test("one node grows to three by itself, and a removed one returns when it restarts", async () => {
   const group = await createGroup(1);
   const first = await group.leader();
   await group.ask(first, "PUT", "/kv/price", { value: "old" });
