@@ -1,11 +1,15 @@
 /** `kvnode member`: lists, adds, removes and replaces the members of a group. */
 
 import type { Command } from "commander";
+import { UsageError } from "#base/exit-code.ts";
 import { kvnode, kvnodeAtNode } from "#base/terms.ts";
 import { count, duration } from "#base/words.ts";
 import type { MemberList, MemberStatus } from "#core/contracts/api/members.ts";
-import { parseAddress, parseMember } from "#server/config/address.ts";
+import { MEMBERS_MAX } from "#core/entries/group/membership.ts";
+import { parseAddress, parseAddressList, parseMember } from "#server/config/address.ts";
+import { NotAllowed } from "#server/config/setting.ts";
 import { printJson, printLine, printTable } from "../io/output.ts";
+import { removeAllExcept } from "../member/all-except.ts";
 import { add, remove, replace } from "../member/changes.ts";
 import { MemberClient } from "../member/member-client.ts";
 import {
@@ -19,13 +23,14 @@ import {
 /** A removal may include a handover and an election. */
 const TIMEOUT_MS = 20_000;
 const WAIT = "how long to wait while the node makes no progress";
-const NODE = ["<node>", "the member's name or address", asOption(parseMember)] as const;
+const NODE = ["the member's name or address", asOption(parseMember)] as const;
 const NEW_NODE = ["<url>", "the address of a running, empty node", asOption(parseAddress)] as const;
 const allExamples = () => [
   kvnode("member list"),
   kvnode("member add db4:5000 --node db1:5000"),
   kvnode("member add db5:5000 --read-only"),
   kvnode("member remove node2"),
+  kvnode("member remove --all-except db1:5000 db2:5000 db3:5000"),
   kvnode("member replace node2 db4:5000"),
 ];
 
@@ -48,12 +53,18 @@ export function addMember(program: Command): void {
   member
     .command("remove")
     .description("remove a member, which may be down; a leader hands over first")
-    .argument(...NODE)
-    .action(remove);
+    .argument("[node]", ...NODE)
+    .option(
+      "--all-except <address...>",
+      "remove every member but these, separated by spaces or commas; removes none if one of " +
+        "these is not a member",
+      (typed, before: readonly string[] = []) => [...before, ...asOption(parseKept)(typed)],
+    )
+    .action(removeOneOrAll);
   member
     .command("replace")
     .description("add a node, and then remove a member, which may be down")
-    .argument(...NODE)
+    .argument("<node>", ...NODE)
     .argument(...NEW_NODE)
     .addOption(waitOption(WAIT, "1m"))
     .action(replace);
@@ -62,6 +73,25 @@ export function addMember(program: Command): void {
     addClientOptions(each, examples, TIMEOUT_MS);
   }
   addExamples(member, allExamples());
+}
+
+/** Accepts the value of MEMBERS. An empty argument is usually a script's unset variable. */
+function parseKept(text: string): readonly string[] {
+  const addresses = parseAddressList(MEMBERS_MAX)(text);
+  if (addresses.length > 0) return addresses;
+  throw new NotAllowed("expected the addresses of the members to keep, such as db1:5000");
+}
+
+function removeOneOrAll(
+  node: string | undefined,
+  options: ClientOptions & { readonly allExcept?: readonly string[] },
+): Promise<void> {
+  const { allExcept } = options;
+  if (node !== undefined && allExcept === undefined) return remove(node, options);
+  if (node === undefined && allExcept !== undefined) return removeAllExcept(allExcept, options);
+  throw new UsageError(
+    "Give either the member to remove, or --all-except and the addresses of the members to keep.",
+  );
 }
 
 async function list(options: ClientOptions): Promise<void> {

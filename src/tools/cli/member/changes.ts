@@ -85,8 +85,12 @@ async function join(client: MemberClient, url: string, options: AddOptions): Pro
   }
 }
 
-function isAt({ address }: MemberStatus, url: string): boolean {
+export function isAt({ address }: MemberStatus, url: string): boolean {
   return isSamePlace(withoutHttps(address), url);
+}
+
+export function isVoting({ role }: MemberStatus): boolean {
+  return role === "leader" || role === "voter";
 }
 
 function describeAdded({ members, address, changed }: MemberChange): string {
@@ -101,8 +105,8 @@ function describeRemoved(node: string, change: MemberChange, before: MemberList)
   return `${member ? labelOf(member) : node} was removed and can be stopped.`;
 }
 
-function report(change: MemberChange, sentence: string, { json }: ClientOptions): void {
-  const voters = change.members.filter(({ role }) => role === "leader" || role === "voter");
+export function report<T extends MemberList>(change: T, sentence: string, { json }: ClientOptions) {
+  const voters = change.members.filter(isVoting);
   const needs = `writes need ${count(change.writeQuorum, "follower")}`;
   if (json) printJson(change);
   else printLine(`${sentence} The group has ${count(voters.length, "voter")}, and ${needs}.`);
@@ -113,7 +117,7 @@ const PROGRESS_MS = 1_000;
 const REMIND_MS = 10_000;
 
 /** `node4 (http://db4:5000)`. */
-function labelOf({ name, address }: Pick<MemberStatus, "name" | "address">): string {
+export function labelOf({ name, address }: Pick<MemberStatus, "name" | "address">): string {
   return name === null ? address : `${name} (${address})`;
 }
 
@@ -121,7 +125,12 @@ function labelOf({ name, address }: Pick<MemberStatus, "name" | "address">): str
  * Resolves with the list in which the member is up, and is no longer a learner. It may make no
  * progress for up to `waitMs`. `advice` says how to resume or cancel.
  */
-async function awaitCatchUp(client: MemberClient, address: string, waitMs: number, advice: string) {
+export async function awaitCatchUp(
+  client: MemberClient,
+  address: string,
+  waitMs: number,
+  advice: string,
+) {
   const unfinished = (why: string) => new CommandError(`${why}; ${advice}.`, EXIT.indeterminate);
   const startMs = performance.now();
   let reported = { text: "", atMs: startMs };

@@ -8,7 +8,7 @@ import { kvnodeAtNode } from "#base/terms.ts";
 import type { MemberChange, MemberList } from "#core/contracts/api/members.ts";
 import type { NodeRequest, Reply } from "../../client/exchange.ts";
 import { printLine, printNote } from "../io/output.ts";
-import { asFailure, isAccessError } from "../nodes/errors.ts";
+import { asFailure, ignoreFailure, isAccessError } from "../nodes/errors.ts";
 import type { NodeClient } from "../nodes/node-client.ts";
 import { clientForAddress } from "../nodes/reach.ts";
 import { refusal } from "../nodes/replies.ts";
@@ -27,6 +27,14 @@ const TRANSIENT = new Set([
   "recovering",
   "stopping",
 ]);
+
+interface MemberRequest extends NodeRequest {
+  /** The caller handles BlockedError, so that refusal is not printed. */
+  readonly mayBeBlocked?: true;
+}
+
+/** A refusal that the state of other members causes, and that may therefore pass. */
+class BlockedError extends CommandError {}
 
 export class MemberClient {
   readonly #entry: NodeClient;
@@ -63,15 +71,32 @@ export class MemberClient {
     return this.#send({ path: "/members" });
   }
 
+  /** Returns the lists of all known members that respond, with or without a leader. */
+  async listAtEach(): Promise<MemberList[]> {
+    const entry = this.#entry.within(Math.min(this.#entry.timeoutMs, LIST_MS_MAX));
+    const ask = async (address: string) =>
+      (await clientForAddress(entry, address)).get<MemberList>("/members");
+    const lists = await Promise.all(this.#known.map((each) => ask(each).catch(ignoreFailure)));
+    return lists.filter((listed) => listed !== undefined);
+  }
+
   add(address: string, readOnly: boolean): Promise<MemberChange> {
     return this.#send({ method: "POST", path: "/members", body: { address, readOnly } });
   }
 
   remove(node: string): Promise<MemberChange> {
-    return this.#send({ method: "DELETE", path: `/members/${encodeURIComponent(node)}` });
+    return this.#send(removalOf(node));
   }
 
-  async #send<T extends MemberList>(request: NodeRequest): Promise<T> {
+  /** Like `remove`, but returns undefined while another change or a missing member prevents it. */
+  tryToRemove(node: string): Promise<MemberChange | undefined> {
+    return this.#send<MemberChange>({ ...removalOf(node), mayBeBlocked: true }).catch((error) => {
+      if (error instanceof BlockedError) return undefined;
+      throw error;
+    });
+  }
+
+  async #send<T extends MemberList>(request: MemberRequest): Promise<T> {
     let failedAtMs: number | undefined;
     let failure: CommandError | undefined;
     let inDoubt = false;
@@ -96,7 +121,7 @@ export class MemberClient {
   }
 
   /** Returns an error that is worth retrying, and throws any other. */
-  async #attempt<T extends MemberList>(request: NodeRequest): Promise<T | CommandError> {
+  async #attempt<T extends MemberList>(request: MemberRequest): Promise<T | CommandError> {
     const isList = request.method === undefined;
     const { timeoutMs } = this.#entry;
     const client = this.#current.within(isList ? Math.min(timeoutMs, LIST_MS_MAX) : timeoutMs);
@@ -104,8 +129,9 @@ export class MemberClient {
     if (isAccessError(reply)) throw reply;
     if (reply instanceof CommandError) return reply;
     if (TRANSIENT.has(String(reply.body.error))) return refusal(reply);
+    if (request.mayBeBlocked && isBlocked(reply)) throw new BlockedError(reply.text);
     const answer = this.#accept<T>(reply);
-    if (!isList || answer.members.every(({ state }) => state !== "unknown")) return answer;
+    if (!isList || hasLeader(answer)) return answer;
     return new CommandError(`The group has no leader; see ${kvnodeAtNode("status")}.`);
   }
 
@@ -116,6 +142,20 @@ export class MemberClient {
     this.#known = answer.members.map(({ address }) => address);
     return answer;
   }
+}
+
+/** Only the leader knows the state of the other members. */
+export function hasLeader({ members }: MemberList): boolean {
+  return members.every(({ state }) => state !== "unknown");
+}
+
+function removalOf(node: string): NodeRequest {
+  return { method: "DELETE", path: `/members/${encodeURIComponent(node)}` };
+}
+
+/** `missing` lists the members that are down, as they also seem to be just after an election. */
+function isBlocked({ body }: Reply): boolean {
+  return body.error === "change_in_progress" || body.missing !== undefined;
 }
 
 function errorOf(reply: Reply): CommandError {
