@@ -2,8 +2,8 @@
 import { once } from "node:events";
 import type { AddressInfo, Server } from "node:net";
 
-export function serveLocally(fetch: (request: Request) => Response | Promise<Response>) {
-  return Bun.serve({ hostname: "127.0.0.1", port: 0, fetch });
+export function serveLocally(fetch: (request: Request) => Response | Promise<Response>, port = 0) {
+  return Bun.serve({ hostname: "127.0.0.1", port, fetch });
 }
 
 /** Resolves to the server's port once it listens. */

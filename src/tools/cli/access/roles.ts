@@ -44,11 +44,17 @@ export const COMMAND_RULES: readonly CommandRule[] = [
 export function addRolesToHelp(program: Command): void {
   for (const command of program.commands) {
     const rule = COMMAND_RULES.find(({ commands }) => commands.includes(command.name()));
-    if (rule !== undefined) command.addHelpText("after", helpOf(rule));
+    if (rule !== undefined) command.addHelpText("after", helpOf(rule, command.name()));
   }
 }
 
-function helpOf({ needs, withPrefix }: CommandRule): string {
+function helpOf({ needs, withPrefix }: CommandRule, name: string): string {
+  if (name === "health") {
+    return (
+      "This command needs no token, except that --spare needs the role read, without a prefix,\n" +
+      "in KVNODE_TOKEN or KVNODE_TOKEN_FILE if the nodes use tokens."
+    );
+  }
   if (needs === "nothing") return "This command needs no token.";
   return (
     `If the nodes use tokens, this command needs the role ${needs}, ` +

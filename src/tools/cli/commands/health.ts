@@ -1,36 +1,53 @@
 /** `kvnode health`: a health check for containers, so that the image does not need curl. */
 
-import type { Command } from "commander";
-import { CommandEnd, EXIT } from "#base/exit-code.ts";
+import { type Command, Option } from "commander";
+import { CommandEnd, CommandError, EXIT, UsageError } from "#base/exit-code.ts";
 import { withHttps } from "#base/loopback.ts";
 import { kvnode } from "#base/terms.ts";
 import { readSettings } from "#server/config/read-settings.ts";
 import type { TlsFlags } from "#server/diagnosis/note.ts";
 import { addTlsOptions, firstGiven, readPair, readTls, readToken } from "../access/credentials.ts";
 import { printJson, printLine, printNote } from "../io/output.ts";
+import { awaitSpare } from "../member/spare.ts";
 import { asFailure } from "../nodes/errors.ts";
 import { NodeClient } from "../nodes/node-client.ts";
 import { ClientTransport, useTransport } from "../nodes/transport.ts";
 import {
+  clientOfOneNode,
   exampleHelp,
   nodeOption,
   refuseEndpointUrl,
   timeoutOption,
+  useFlagsInAdvice,
+  waitOption,
 } from "../options/client-options.ts";
 
 interface HealthOptions extends TlsFlags {
   readonly node?: readonly string[];
   readonly ready?: boolean;
+  readonly spare?: boolean;
+  /** In ms. */
+  readonly wait: number;
   readonly timeout: number;
   readonly json?: boolean;
 }
 
 export function addHealth(program: Command): void {
-  const examples = [kvnode("health"), kvnode("health --ready --node http://127.0.0.1:5003")];
-  const exitCodes = "\nExit codes: 0 healthy, 1 unhealthy or unreachable, 2 invalid usage.\n";
+  const examples = [
+    kvnode("health"),
+    kvnode("health --ready --node http://127.0.0.1:5003"),
+    kvnode("health --spare --wait 5m"),
+  ];
+  const exitCodes =
+    "\nExit codes: 0 healthy or spare, 1 unhealthy, needed or unreachable, 2 invalid usage.\n";
+  const spare = new Option(
+    "--spare",
+    "check that the group keeps its write and election quorums without this node; this " +
+      "reserves nothing, so stop one node at a time",
+  );
   const command = program
     .command("health")
-    .summary("check whether a node is alive or ready")
+    .summary("check whether a node is alive, ready or safe to stop")
     .description(
       "Checks whether a node is alive or, with --ready, whether it can serve requests. " +
         "Without --node, it checks the local node given by the PORT and HOST environment " +
@@ -39,6 +56,8 @@ export function addHealth(program: Command): void {
     )
     .addOption(nodeOption())
     .option("--ready", "check readiness: a leader has enough followers, or a follower is synced")
+    .addOption(spare.conflicts("ready"))
+    .addOption(waitOption("with --spare, how long to wait, unless waiting can't help", "0s"))
     .addOption(timeoutOption(2_000))
     .option("--json", "print the result as JSON")
     .addHelpText("after", exampleHelp(examples) + exitCodes)
@@ -46,12 +65,16 @@ export function addHealth(program: Command): void {
   addTlsOptions(command);
 }
 
-async function health(options: HealthOptions): Promise<void> {
+async function health(options: HealthOptions, command: Command): Promise<void> {
+  if (!options.spare && command.getOptionValueSource("wait") !== "default") {
+    throw new UsageError("--wait only applies to --spare: add --spare, or remove --wait.");
+  }
   const nodes = options.node ?? [ownNode(process.env)];
   const tls = (options.node === undefined ? ownTls : readTls)(options, process.env);
-  // Nodes need no token for this, but a proxy in front of a remote node might.
-  const token = options.node === undefined ? undefined : readToken(process.env);
-  useTransport(new ClientTransport({ nodes, token, tls }));
+  // Nodes need a token only for --spare, but a proxy in front of a remote node might always.
+  const token = options.spare || options.node ? readToken(process.env) : undefined;
+  useTransport(new ClientTransport({ nodes, token, confinesToken: true, tls }));
+  if (options.spare) return reportSpare(nodes, options);
   const findings = await Promise.all(nodes.map((node) => checkNode(node, options)));
   for (const { url, ok, sentence, json } of findings) {
     if (!options.json) {
@@ -63,6 +86,16 @@ async function health(options: HealthOptions): Promise<void> {
   for (const { sentence } of failed) printNote(`kvnode: ${sentence}`);
   // An unreachable node is unhealthy too. Docker expects exit code 1 for that and reserves 2.
   if (failed.length > 0) throw new CommandEnd(EXIT.no);
+}
+
+async function reportSpare(node: readonly string[], options: HealthOptions): Promise<void> {
+  useFlagsInAdvice({ ...options, node });
+  const client = clientOfOneNode({ ...options, node }, "to check with --spare");
+  const { url } = client;
+  const { spare, reason } = await awaitSpare(client, options.wait);
+  if (options.json) printJson({ url, spare, reason });
+  if (!spare) throw new CommandError(`${url} can't be spared: ${reason}.`);
+  if (!options.json) printLine(`${url} can be spared: ${reason}.`);
 }
 
 /** `json` is the node's response, if there was one. */
@@ -90,7 +123,8 @@ function ownNode({ HOST, PORT, TLS_CERT }: NodeJS.ProcessEnv): string {
 
 /**
  * Verification is relaxed: the certificate need not list 127.0.0.1, and a single node may have no
- * CA configured. No secret is sent. If a client certificate is required, the node's own is used.
+ * CA configured. Only the local node may get a token. If a client certificate is required, the
+ * node's own is used.
  */
 function ownTls(flags: TlsFlags, env: NodeJS.ProcessEnv): BunFetchRequestInitTLS {
   const { TLS_CERT, TLS_KEY, TLS_CLIENT_CA } = env;

@@ -16,6 +16,8 @@ export interface ClientIdentity {
   /** The URLs of the nodes that the user specified. */
   readonly nodes?: readonly string[];
   readonly token?: string | undefined;
+  /** Whether only `nodes` get the token, and not the other nodes that they name. */
+  readonly confinesToken?: boolean;
   readonly tls?: BunFetchRequestInitTLS;
 }
 
@@ -33,7 +35,9 @@ export class ClientTransport implements Transport {
   }
 
   async send(url: string, options: FetchOptions): Promise<Response> {
-    const { nodes = [], token, tls } = this.#identity;
+    const { nodes = [], confinesToken, tls } = this.#identity;
+    const isWithheld = confinesToken && !nodes.some((node) => url.startsWith(`${node}/`));
+    const token = isWithheld ? undefined : this.#identity.token;
     const { origin } = new URL(url);
     if (token !== undefined && nodes.some(isHttps) && !isHttps(url)) {
       throw new UntrustedError(

@@ -59,13 +59,18 @@ export function addNodeOptions(
     const options = command.opts<ClientOptions>();
     const [token, tls] = [readToken(process.env), readTls(options, process.env)];
     useTransport(new ClientTransport({ nodes: options.node, token, tls }));
-    const given = options.node.join(",");
-    const isDefault = given === DEFAULT_NODE && process.env.KVNODE_URL === undefined;
-    useNodeFlags(flagsOf({ ...options, node: isDefault ? "" : given }));
+    useFlagsInAdvice(options);
     // Several nodes are checked when one of them is chosen.
     const [node = "", ...others] = options.node;
     return others.length === 0 ? refuseEndpointUrl(node, options.timeout) : undefined;
   });
+}
+
+/** Makes the commands that messages suggest repeat --node and the TLS flags. */
+export function useFlagsInAdvice(options: ClientOptions): void {
+  const given = options.node.join(",");
+  const isDefault = given === DEFAULT_NODE && process.env.KVNODE_URL === undefined;
+  useNodeFlags(flagsOf({ ...options, node: isDefault ? "" : given }));
 }
 
 export function addExamples(command: Command, examples: readonly string[]): Command {

@@ -1,0 +1,87 @@
+/**
+ * `kvnode health --spare`: collects what spare-verdict.ts needs. Only the node in question is asked
+ * with a token. The others answer `/ready` without one, so the check also works in the middle of a
+ * rolling change of the password.
+ */
+
+import { UsageError } from "#base/exit-code.ts";
+import { withHttps, withoutHttps } from "#base/loopback.ts";
+import { kvnodeAtNode } from "#base/terms.ts";
+import type { MemberList } from "#core/contracts/api/members.ts";
+import type { StatusAnswer } from "#core/contracts/api/status.ts";
+import { printNote } from "../io/output.ts";
+import {
+  asFailure,
+  ForeignServerError,
+  ignoreFailure,
+  isAccessError,
+  NeverSentError,
+  UntrustedError,
+} from "../nodes/errors.ts";
+import type { NodeClient } from "../nodes/node-client.ts";
+import { refuseEndpointUrl } from "../options/client-options.ts";
+import { isAt, isVoting } from "./changes.ts";
+import { judgeSpare, type OtherVoter, type Verdict } from "./spare-verdict.ts";
+
+/** Each check connects to every voter, and a wait may last for minutes. */
+const PAUSE_MS = 250;
+
+/** Checks until the verdict is final or the time is up, and returns the last verdict. */
+export async function awaitSpare(client: NodeClient, waitMs: number): Promise<Verdict> {
+  const endMs = performance.now() + waitMs;
+  for (let noted = ""; ; ) {
+    const verdict = await checkSpare(client).catch(verdictOfFailure);
+    const leftMs = endMs - performance.now();
+    if (!verdict.mayChange || leftMs <= 0) return verdict;
+    if (verdict.reason !== noted) printNote(`Waiting: ${verdict.reason}.`);
+    noted = verdict.reason;
+    await Bun.sleep(Math.min(PAUSE_MS, leftMs));
+  }
+}
+
+async function checkSpare(client: NodeClient): Promise<Verdict> {
+  await refuseEndpointUrl(client.url, client.timeoutMs);
+  const status = await client.status();
+  if (["worker", "controller"].includes(status.role)) {
+    throw new UsageError(
+      `--spare is only for groups, but ${client.url} belongs to a partitioned cluster; check it ` +
+        `with ${kvnodeAtNode("status")}.`,
+    );
+  }
+  if (status.removed || status.members.length === 0) {
+    return { spare: true, reason: "it is not a member of a group" };
+  }
+  const listed = await client.get<MemberList>("/members");
+  const others = otherVoters(listed, status).map(async (voter) => {
+    return { ...voter, answer: await askReady(client, voter.address) };
+  });
+  return judgeSpare({ status, listed, others: await Promise.all(others) });
+}
+
+/** Without ADDRESS, a node advertises a loopback address, so only its name identifies it. */
+function otherVoters({ members }: MemberList, { address, node }: StatusAnswer) {
+  const own = members.find((member) => isAt(member, withoutHttps(address ?? "")));
+  return members.filter(isVoting).filter((voter) => (own ? voter !== own : voter.name !== node));
+}
+
+async function askReady(client: NodeClient, address: string): Promise<OtherVoter["answer"]> {
+  const ask = (url: string) => client.at(url).request({ path: "/ready" });
+  // While TLS is being enabled, a node lists all members with its own scheme.
+  const askOtherScheme = (error: unknown) => {
+    if (!(error instanceof UntrustedError)) throw error;
+    return ask(address.startsWith("https:") ? withoutHttps(address) : withHttps(address));
+  };
+  const reply = await ask(address).catch(askOtherScheme).catch(ignoreFailure);
+  if (reply === undefined) return "unreachable";
+  return reply.body.ready === true ? "ready" : "not ready";
+}
+
+/** A node that is loading or busy may answer later, unlike one that is down or denies access. */
+function verdictOfFailure(error: unknown): Verdict {
+  if (error instanceof UsageError) throw error;
+  const { message } = asFailure(error);
+  const isFinal =
+    error instanceof NeverSentError || error instanceof ForeignServerError || isAccessError(error);
+  const reason = `its state is unknown. ${message.replace(/\.$/, "")}`;
+  return { spare: false, reason, mayChange: !isFinal };
+}
