@@ -53,6 +53,8 @@ spec:
           minDomains: 3
           topologyKey: kubernetes.io/hostname
           whenUnsatisfiable: DoNotSchedule
+          # Otherwise a tainted machine counts as empty, and no other may get a second pod.
+          nodeTaintsPolicy: Honor
           labelSelector: { matchLabels: { app: kvnode } }
         # Zones are only preferred, so that the pods also run in a cluster that has fewer.
         - maxSkew: 1

@@ -93,9 +93,10 @@ export class ControlPlane {
     });
   }
 
-  addMachine(name: string): Promise<void> {
+  addMachine(name: string, taints: readonly object[] = []): Promise<void> {
     return this.#create("nodes", {
       metadata: { name, labels: { "kubernetes.io/hostname": name } },
+      spec: { taints },
       status: { allocatable: { cpu: "8", memory: "16Gi", pods: "10" } },
     });
   }
