@@ -160,4 +160,15 @@ describe.skipIf(!HAS_KUBERNETES)("Kubernetes", () => {
     await apply(MANIFEST.replace(/^ +updateStrategy:.*$/m, ""));
     await apply(MANIFEST);
   });
+
+  test("five pods share three machines beside a tainted one", async () => {
+    const taint = { key: "node-role.kubernetes.io/control-plane", effect: "NoSchedule" };
+    await plane.addMachine("control-plane", [taint]);
+    for (const name of ["kvnode-3", "kvnode-4"]) await plane.addVolume(name);
+    await apply(MANIFEST.replace("replicas: 3", "replicas: 5"));
+    const machines = async () => (await pods()).flatMap(({ spec }) => spec.nodeName ?? []);
+    await waitUntil(async () => (await machines()).length === 5, { what: "five placed pods" });
+    const perMachine = Map.groupBy(await machines(), (name) => name);
+    expect([...perMachine.values()].map(({ length }) => length).sort()).toEqual([1, 2, 2]);
+  });
 });

@@ -30,9 +30,6 @@ describe.skipIf(!HAS_KUBERNETES)("the StatefulSet", () => {
     plane = new ControlPlane(newDirectory());
     await plane.start();
     for (const name of NAMES.slice(0, 3)) await plane.addMachine(name);
-    // Most clusters have such a machine. It must not keep the others from getting a second pod.
-    const taint = { key: "node-role.kubernetes.io/control-plane", effect: "NoSchedule" };
-    await plane.addMachine("control-plane", [taint]);
     for (const name of NAMES) await plane.addVolume(name);
     kubelet = new Kubelet(plane, newDirectory());
     await kubelet.run(commandsUnder("Deploy").flat());
