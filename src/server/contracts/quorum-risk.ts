@@ -18,6 +18,14 @@ export function nodesToElect(setup: QuorumSetup): number {
   return Math.max(nodesToPromote(setup), setup.writeQuorum + 1);
 }
 
+/** Whether the group tolerates a lost node once it has one more. A default quorum grows with it. */
+export function toleratesLossIfGrown(setup: QuorumSetup, isDefault: boolean): boolean {
+  const nodes = setup.nodes + 1;
+  const byDefault = defaultWriteQuorum(nodes, setup.automaticFailover);
+  const writeQuorum = isDefault ? byDefault : setup.writeQuorum;
+  return nodesToElect({ ...setup, nodes, writeQuorum }) < nodes;
+}
+
 /** A warning if this quorum makes failover unsafe or impossible. */
 export function quorumRisk(setup: QuorumSetup): string | undefined {
   const { nodes, writeQuorum, automaticFailover } = setup;

@@ -5,8 +5,12 @@ import { UsageError } from "#base/exit-code.ts";
 import { kvnode, kvnodeAtNode } from "#base/terms.ts";
 import { count, duration } from "#base/words.ts";
 import type { MemberList, MemberStatus } from "#core/contracts/api/members.ts";
-import { MEMBERS_MAX } from "#core/entries/group/membership.ts";
-import { parseAddress, parseAddressList, parseMember } from "#server/config/address.ts";
+import {
+  FOLLOWERS_MAX,
+  parseAddress,
+  parseAddressList,
+  parseMember,
+} from "#server/config/address.ts";
 import { NotAllowed } from "#server/config/setting.ts";
 import { printJson, printLine, printTable } from "../io/output.ts";
 import { removeAllExcept } from "../member/all-except.ts";
@@ -77,7 +81,7 @@ export function addMember(program: Command): void {
 
 /** Accepts the value of MEMBERS. An empty argument is usually a script's unset variable. */
 function parseKept(text: string): readonly string[] {
-  const addresses = parseAddressList(MEMBERS_MAX)(text);
+  const addresses = parseAddressList(FOLLOWERS_MAX + 1)(text);
   if (addresses.length > 0) return addresses;
   throw new NotAllowed("expected the addresses of the members to keep, such as db1:5000");
 }

@@ -4,7 +4,7 @@ import { kvnodeAtNode } from "#base/terms.ts";
 import { count, list } from "#base/words.ts";
 import type { MemberList, MemberStatus } from "#core/contracts/api/members.ts";
 import type { StatusAnswer } from "#core/contracts/api/status.ts";
-import { defaultWriteQuorum } from "#core/contracts/protocol/default-quorum.ts";
+import { nodesToElect, toleratesLossIfGrown } from "#server/contracts/quorum-risk.ts";
 import { isVoting, labelOf } from "./changes.ts";
 
 export interface Verdict {
@@ -31,7 +31,13 @@ export function judgeSpare({ status, listed, others }: SpareFacts): Verdict {
   const { members, writeQuorum } = listed;
   const voters = members.filter(isVoting).length;
   const electionQuorum = status.electionQuorum ?? writeQuorum;
-  const needed = votersNeeded(voters, writeQuorum, electionQuorum);
+  const { automaticFailover = false } = status;
+  const setup = { nodes: voters, writeQuorum, automaticFailover };
+  // The two quorums differ while the write quorum is being changed.
+  const needed = Math.max(
+    nodesToElect(setup),
+    nodesToElect({ ...setup, writeQuorum: electionQuorum }),
+  );
   const missing = others.flatMap((other) => whyMissing(other) ?? []);
   const running = voters - others.filter(({ answer }) => answer === "unreachable").length;
   // A ready node has a leader, even if this command can't reach the voters that follow it.
@@ -48,24 +54,13 @@ export function judgeSpare({ status, listed, others }: SpareFacts): Verdict {
     const reason =
       `the group needs ${voters === 1 ? "its only voter" : `all ${voters} voters`} with a write ` +
       `quorum of ${writeQuorum}; see ${kvnodeAtNode("member list")}`;
-    const isGrowing = changing !== undefined && sparesOneAt(voters + 1, listed, status);
+    const isGrowing = changing !== undefined && toleratesLossIfGrown(setup, listed.defaultQuorum);
     return { spare: false, reason, mayChange: isGrowing || electionQuorum !== writeQuorum };
   }
   const ready = others.length - missing.length;
   const tally = `the group needs ${count(needed, "ready voter")} and has ${ready} without it`;
   if (ready >= needed) return { spare: true, reason: tally };
   return { spare: false, reason: `${tally}, because ${list(missing)}`, mayChange: true };
-}
-
-/** A write needs W + 1 voters, and an election N − W; see replication/election/DESIGN.md. */
-function votersNeeded(voters: number, writeQuorum: number, electionQuorum = writeQuorum): number {
-  return Math.max(writeQuorum + 1, voters - electionQuorum);
-}
-
-/** Whether the group could spare a voter if it had this many. */
-function sparesOneAt(voters: number, listed: MemberList, status: SpareFacts["status"]): boolean {
-  const byDefault = defaultWriteQuorum(voters, status.automaticFailover === true);
-  return votersNeeded(voters, listed.defaultQuorum ? byDefault : listed.writeQuorum) < voters;
 }
 
 /**
