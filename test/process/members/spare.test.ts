@@ -63,7 +63,7 @@ test("it waits through an election until a voter is back, but not without a quor
   expect([alone.code, alone.stderr]).toEqual([1, expect.stringContaining("has no quorum")]);
 });
 
-test("it goes by the stored members, and not by MEMBERS", async () => {
+test.if(LONG_SUITE)("it goes by the stored members, and not by MEMBERS", async () => {
   const group = await new ChangingGroup(fleet, { failover: "automatic" }).create(1);
   const [first] = group.members as Three;
   const only = await startHook(first, WAIT).finished;
@@ -102,7 +102,7 @@ test("a ready stranger at a voter's address neither counts nor gets the token", 
   expect(tokens).toEqual([null]);
 });
 
-test.if(LONG_SUITE)("it works while a rolling restart changes TLS and the tokens", async () => {
+test("it works while a rolling restart changes TLS and the tokens", async () => {
   const old = new Credentials(fleet.newDirectory());
   const env = { TLS_CA: old.tls.TLS_CA, TOKENS_FILE: old.env.TOKENS_FILE as string };
   const nodes = await fleet.startThree(["group", "disk"], env);
