@@ -1,0 +1,138 @@
+{{- define "kvnode.name" -}}
+{{ .Values.nameOverride | default .Chart.Name }}
+{{- end }}
+
+{{/* A long name is refused instead of truncated, because two releases could then share volumes. */}}
+{{- define "kvnode.fullname" -}}
+{{- $name := include "kvnode.name" . }}
+{{- $prefixed := contains $name .Release.Name | ternary .Release.Name (printf "%s-%s" .Release.Name $name) }}
+{{- .Values.fullnameOverride | default $prefixed }}
+{{- end }}
+
+{{/* The labels that all pods of the release have. They never change, so selectors can use them. */}}
+{{- define "kvnode.releaseLabels" -}}
+app.kubernetes.io/name: {{ include "kvnode.name" . | quote }}
+app.kubernetes.io/instance: {{ quote .Release.Name }}
+{{- end }}
+
+{{- define "kvnode.nodeLabels" -}}
+{{ include "kvnode.releaseLabels" . }}
+app.kubernetes.io/component: node
+{{- end }}
+
+{{- define "kvnode.labels" -}}
+{{ include "kvnode.releaseLabels" . }}
+app.kubernetes.io/version: {{ quote .Chart.AppVersion }}
+app.kubernetes.io/managed-by: {{ .Release.Service }}
+helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
+{{- end }}
+
+{{/* The annotations of a resource that outlives the release. */}}
+{{- define "kvnode.keep" -}}
+helm.sh/resource-policy: keep
+argocd.argoproj.io/sync-options: Prune=false,Delete=false
+{{- end }}
+
+{{- define "kvnode.secretName" -}}
+{{ .Values.auth.existingSecret | default (include "kvnode.fullname" .) }}
+{{- end }}
+
+{{/* "s" if the nodes use TLS, as in https and rediss. */}}
+{{- define "kvnode.s" -}}
+{{ if and .Values.tls.existingSecret (not .Values.tls.trustOnly) }}s{{ end }}
+{{- end }}
+
+{{/*
+The nodes' addresses, separated by commas. They have no namespace, so a copy of the release in
+another namespace can't reach the original.
+*/}}
+{{- define "kvnode.members" -}}
+{{- $name := include "kvnode.fullname" . }}
+{{- range until (int .Values.replicaCount) }}{{ if . }},{{ end }}{{ $name }}-{{ . }}.{{ $name }}-nodes:5000{{ end }}
+{{- end }}
+
+{{- define "kvnode.memberUrls" -}}
+{{ regexReplaceAll "[^,]+" (include "kvnode.members" .) (printf "http%s://${0}" (include "kvnode.s" .)) }}
+{{- end }}
+
+{{/* The fields that every pod's spec has. */}}
+{{- define "kvnode.pod" -}}
+# The variables of Services could be mistaken for settings.
+enableServiceLinks: false
+automountServiceAccountToken: false
+securityContext: {{ toJson .Values.podSecurityContext }}
+{{- range $field, $value := pick .Values "imagePullSecrets" "nodeSelector" "tolerations" "priorityClassName" }}
+{{- if $value }}
+{{ $field }}: {{ toJson $value }}
+{{- end }}
+{{- end }}
+{{- end }}
+
+{{/* The fields that every container has. */}}
+{{- define "kvnode.container" -}}
+image: {{ printf "%s:%s" .Values.image.repository (.Values.image.tag | default .Chart.AppVersion) | quote }}
+imagePullPolicy: {{ .Values.image.pullPolicy }}
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities: { drop: [ALL] }
+{{- end }}
+
+{{/*
+The fields of a container that runs a command against the group. Its pod needs kvnode.clientVolumes.
+The Secrets are optional, because a hook may run before they exist.
+*/}}
+{{- define "kvnode.client" -}}
+{{ include "kvnode.container" . }}
+resources:
+  requests: { cpu: 10m, memory: 128Mi }
+  limits: {{ toJson .Values.resources.limits }}
+env:
+  - { name: KVNODE_URL, value: {{ include "kvnode.memberUrls" . | quote }} }
+  {{- if .Values.auth.enabled }}
+  - name: KVNODE_TOKEN
+    valueFrom:
+      secretKeyRef: { name: {{ include "kvnode.secretName" . | quote }}, key: password, optional: true }
+  {{- end }}
+  {{- if include "kvnode.s" . }}
+  - { name: KVNODE_CA, value: /tls/ca.crt }
+  {{- end }}
+{{- end }}
+
+{{- define "kvnode.clientVolumes" -}}
+{{- with .Values.tls.existingSecret -}}
+- name: tls
+  secret: { secretName: {{ quote . }}, optional: true, items: [{ key: ca.crt, path: ca.crt }] }
+{{- end }}
+{{- end }}
+
+{{- define "kvnode.tlsMounts" -}}
+{{- if .Values.tls.existingSecret -}}
+- { name: tls, mountPath: /tls, readOnly: true }
+{{- end }}
+{{- end }}
+
+{{/* The metadata of a pod. Arguments: the root context and the pod's component. */}}
+{{- define "kvnode.podMetadata" -}}
+{{- $root := first . }}
+{{- $own := include "kvnode.releaseLabels" $root | fromYaml }}
+{{- $labels := merge $own (dict "app.kubernetes.io/component" (last .)) ($root.Values.podLabels | default dict) -}}
+labels: {{- toYaml $labels | nindent 2 }}
+{{- with $root.Values.podAnnotations }}
+annotations: {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- end }}
+
+{{/* The spec of a claim, from an object with `size` and `storageClass`. */}}
+{{- define "kvnode.claim" -}}
+accessModes: [ReadWriteOnce]
+resources: { requests: { storage: {{ toJson .size }} } }
+{{- with .storageClass }}
+storageClassName: {{ quote . }}
+{{- end }}
+{{- end }}
+
+{{/* A value as text. Helm reads numbers as floats, and would print a million as 1e+06. */}}
+{{- define "kvnode.text" -}}
+{{ kindIs "string" . | ternary . (toJson .) }}
+{{- end }}

@@ -1,0 +1,92 @@
+# The guide is docs/operate/kubernetes.md, and docs/reference/chart.md has the exact rules.
+
+# The number of nodes: 3, 5 or 7, or 1 for a node without failover.
+replicaCount: 3
+
+image:
+  # The published chart names the published image. In a clone, name the image that you built.
+  repository: kvnode
+  # The default is the chart's appVersion.
+  tag: ""
+  pullPolicy: IfNotPresent
+imagePullSecrets: []
+
+auth:
+  # Whether clients need the password. The nodes always need the peer secret.
+  enabled: true
+  # A Secret with the keys `password` and `peer-secret`. By default, the chart generates one.
+  # Set this with `helm template` and Argo CD, which can't read the generated Secret.
+  existingSecret: ""
+
+tls:
+  # A Secret with tls.crt, tls.key and ca.crt, as cert-manager writes it. It turns TLS on.
+  existingSecret: ""
+  # Use only ca.crt. This is the first step of enabling TLS in a running group.
+  trustOnly: false
+
+# Settings of the nodes, such as `EVICTION: lru`; see docs/reference/settings.md.
+env: {}
+
+# Every node holds all data in memory, and MAX_MEMORY defaults to 70% of the limit.
+# Kubernetes sets the memory request to the limit.
+resources:
+  requests:
+    cpu: 250m
+  limits:
+    memory: 512Mi
+
+# Each node's volume. Neither `helm uninstall` nor a lower replicaCount deletes it.
+persistence:
+  size: 10Gi
+  # The default is the cluster's default class.
+  storageClass: ""
+
+backup:
+  enabled: false
+  schedule: "0 3 * * *"
+  # After each verified backup, those older than this are deleted.
+  keepDays: 14
+  # A PersistentVolumeClaim for the backups. By default, the chart creates one, and never deletes it.
+  existingClaim: ""
+  size: 10Gi
+  storageClass: ""
+
+# A PodMonitor, and a PrometheusRule with the alerts. Both need the Prometheus Operator.
+podMonitor:
+  enabled: false
+  # The labels by which your Prometheus selects both.
+  labels: {}
+
+networkPolicy:
+  enabled: false
+  # Who may connect, besides the release's own pods. The default is every pod of the namespace.
+  from:
+    - podSelector: {}
+
+# The chart adds the labelSelector. The pods share a machine only if there are too few machines.
+topologySpreadConstraints:
+  - maxSkew: 1
+    topologyKey: kubernetes.io/hostname
+    whenUnsatisfiable: DoNotSchedule
+    # Otherwise a tainted machine counts as empty, and no other machine gets a second pod.
+    nodeTaintsPolicy: Honor
+  - maxSkew: 1
+    topologyKey: topology.kubernetes.io/zone
+    whenUnsatisfiable: ScheduleAnyway
+affinity: {}
+nodeSelector: {}
+tolerations: []
+priorityClassName: ""
+
+podAnnotations: {}
+podLabels: {}
+podSecurityContext:
+  runAsNonRoot: true
+  runAsUser: 10001
+  runAsGroup: 10001
+  fsGroup: 10001
+  seccompProfile:
+    type: RuntimeDefault
+
+nameOverride: ""
+fullnameOverride: ""
