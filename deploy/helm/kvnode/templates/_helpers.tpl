@@ -84,9 +84,7 @@ The Secrets are optional, because a hook may run before they exist.
 */}}
 {{- define "kvnode.client" -}}
 {{ include "kvnode.container" . }}
-resources:
-  requests: { cpu: 10m, memory: 128Mi }
-  limits: {{ toJson .Values.resources.limits }}
+{{ include "kvnode.clientResources" . }}
 env:
   - { name: KVNODE_URL, value: {{ include "kvnode.memberUrls" . | quote }} }
   {{- if .Values.auth.enabled }}
@@ -97,6 +95,12 @@ env:
   {{- if include "kvnode.s" . }}
   - { name: KVNODE_CA, value: /tls/ca.crt }
   {{- end }}
+{{- end }}
+
+{{- define "kvnode.clientResources" -}}
+resources:
+  requests: { cpu: 10m, memory: 128Mi }
+  limits: {{ toJson (.Values.resources).limits }}
 {{- end }}
 
 {{- define "kvnode.clientVolumes" -}}

@@ -76,9 +76,7 @@ spec:
     - name: bind
       command: [test, -w, /backups]
       {{- include "kvnode.container" . | nindent 6 }}
-      resources:
-        requests: { cpu: 10m, memory: 128Mi }
-        limits: {{ toJson .Values.resources.limits }}
+      {{- include "kvnode.clientResources" . | nindent 6 }}
       volumeMounts: [{ name: backups, mountPath: /backups }]
   volumes:
     - { name: backups, persistentVolumeClaim: { claimName: {{ include "kvnode.fullname" . }}-backup } }

@@ -44,8 +44,7 @@ spec:
       restartPolicy: Never
       containers:
         - name: shrink
-          command: [$(PROGRAM), member, remove, --all-except]
-          args: {{ include "kvnode.members" . | splitList "," | toJson }}
+          command: [$(PROGRAM), member, remove, --all-except, $(MEMBERS)]
           envFrom: [{ configMapRef: { name: {{ $name }}-members } }]
           {{- include "kvnode.client" . | nindent 10 }}
             - name: PROGRAM

@@ -35,7 +35,7 @@ spec:
         - name: kvnode
           {{- include "kvnode.container" . | nindent 10 }}
           # Release 0.9 would ignore REQUIREPASS and run unprotected, but it refuses this flag.
-          args: [serve, --auto-join]
+          args: [serve, --auto-join, "true"]
           ports: [{ name: http, containerPort: 5000 }, { name: redis, containerPort: 6379 }]
           env:
             - { name: NODE_ID, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
@@ -56,6 +56,7 @@ spec:
             {{- if $s }}
             - { name: TLS_CERT, value: /tls/tls.crt }
             - { name: TLS_KEY, value: /tls/tls.key }
+            # The certificate does not name 127.0.0.1. Only `kvnode health` can do without this and DNS.
             - { name: KVNODE_URL, value: "https://$(ADDRESS)" }
             {{- end }}
             {{- /* Sentinel clients are sent to REDIS_ADDRESS, so it must resolve in their namespace too. */}}
@@ -73,7 +74,7 @@ spec:
           lifecycle:
             preStop:
               exec:
-                command: [sh, -c, "kvnode health --spare --wait 4m; sleep 5"]
+                command: [sh, -c, "{{ if $s }}unset KVNODE_URL; {{ end }}kvnode health --spare --wait 4m; sleep 5"]
           {{- $scheme := printf "http%s" $s | upper }}
           # Time for WARM_UP. /health answers while a large DATA_DIR loads.
           startupProbe:
