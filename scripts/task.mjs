@@ -57,6 +57,7 @@ const TASKS = {
     }
     return printTotals(parts);
   },
+  "test:kubernetes": (args) => runAfterBuild(["test/kubernetes/main.ts", ...args]),
   "test:upgrade": (args) => test("long", ["./test/upgrade/", ...args]),
   bench: (args) => runBenchmark("quorum", args),
   // These two need no executable of the working tree.

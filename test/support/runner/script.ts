@@ -1,4 +1,4 @@
-/** The option parsing, output and exit codes of `npm run fuzz` and `npm run torture`. */
+/** The option parsing, output and exit codes of scripts such as `npm run fuzz`. */
 import { type Command, CommanderError, InvalidArgumentError } from "commander";
 
 export const EXIT_FOUND = 1;

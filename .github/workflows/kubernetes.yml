@@ -1,0 +1,31 @@
+# Runs the chart's scenarios each night, on a cluster of four containers.
+name: kubernetes
+on:
+  schedule:
+    - cron: "47 3 * * *"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  kind:
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    steps:
+      - uses: actions/checkout@v7
+      - uses: actions/setup-node@v7
+        with:
+          node-version: 20
+      - uses: azure/setup-helm@v4
+      - uses: helm/kind-action@v1
+        with:
+          cluster_name: kvnode
+          config: test/kubernetes/kind.yaml
+      - run: docker build --tag kvnode:test --tag kvnode:next .
+      - run: kind load docker-image kvnode:test kvnode:next --name kvnode
+      - name: Run the scenarios, and show their table in the summary
+        shell: bash
+        run: >-
+          npm run --silent test:kubernetes -- --context kind-kvnode --image kvnode:test --next-tag next
+          | tee --append "$GITHUB_STEP_SUMMARY"

@@ -1,0 +1,198 @@
+/** What operators do to a group, in order. Each scenario leaves the group ready for the next. */
+import assert from "node:assert/strict";
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { runKvnode } from "../support/processes/kvnode-process.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
+import { type Cluster, isReady, outputOf, type Pod } from "./cluster.ts";
+import { type Image, PATIENTLY, Release } from "./release.ts";
+import type { Writers } from "./writers.ts";
+
+const DATA_GUIDE = join(import.meta.dir, "../../docs/operate/kubernetes-data.md");
+/** How long to watch for something that must not happen. A good pod is ready far sooner. */
+const WATCH_MS = 20_000;
+
+export interface Stage {
+  readonly cluster: Cluster;
+  readonly release: Release;
+  readonly writers: Writers;
+  readonly image: Image;
+  /** The tag that the upgrade installs. */
+  readonly nextTag: string;
+}
+
+export interface Scenario {
+  /** For `--only`. The scenarios of one name depend on each other. */
+  readonly name: string;
+  readonly title: string;
+  /** Whether writes may pause for longer than during a planned step. */
+  readonly isOutage?: boolean;
+  run(stage: Stage): Promise<void>;
+}
+
+export const SCENARIOS: readonly Scenario[] = [
+  { name: "upgrade", title: "upgrade", run: upgrade },
+  { name: "upgrade", title: "roll back", run: ({ release }) => release.rollback() },
+  { name: "drain", title: "drain each machine", run: drainEach },
+  { name: "kill", title: "kill the leader", isOutage: true, run: killLeader },
+  { name: "volume", title: "lose the leader's volume", run: loseVolume },
+  { name: "five", title: "3→5", run: resizeTo(5) },
+  { name: "five", title: "5→3", run: resizeTo(3) },
+  { name: "five", title: "3→5 on old volumes", run: resizeTo(5) },
+  { name: "five", title: "5→3 by a rollback", run: ({ release }) => release.rollback() },
+  { name: "one", title: "3→1", run: resizeTo(1) },
+  { name: "one", title: "1→3 on old volumes", run: resizeTo(3) },
+  { name: "surplus", title: "3→5→3, while a surplus pod restarts", run: restartSurplusPod },
+  { name: "wrong", title: "a wrong image, and its rollback", run: wrong("image.tag=missing") },
+  { name: "wrong", title: "a wrong setting, and its rollback", run: wrong("env.EVICTION=maybe") },
+  { name: "wrong", title: "a wrong peer secret, and its rollback", run: wrongSecret },
+  { name: "reinstall", title: "uninstall and install", isOutage: true, run: reinstall },
+  { name: "backup", title: "back up, and restore into a new release", run: backUpAndRestore },
+  { name: "template", title: "add a group with TLS by `helm template`", run: addByTemplate },
+];
+
+function resizeTo(count: number): Scenario["run"] {
+  return ({ release }) => release.resize(count);
+}
+
+async function upgrade({ release, nextTag }: Stage): Promise<void> {
+  const before = new Set(await release.podIds());
+  await release.upgrade(`--set-string=image.tag=${nextTag}`, "--set=env.SLOWLOG_THRESHOLD=20ms");
+  assert(before.isDisjointFrom(new Set(await release.podIds())), "a pod was not replaced");
+}
+
+async function drainEach({ cluster, release }: Stage): Promise<void> {
+  const machines = new Set((await release.pods()).map(({ spec }) => spec.nodeName ?? ""));
+  assert.equal(machines.size, 3, "the pods share a machine: use a cluster with three workers");
+  for (const machine of machines) {
+    await cluster.drain(machine);
+    await cluster.uncordonAll();
+    await release.settle();
+  }
+}
+
+/**
+ * Even a forced deletion sends SIGTERM first, and a container's first process ignores SIGKILL from
+ * within the container. The kernel does kill a process that is over its limit of CPU time.
+ */
+async function killLeader({ cluster, release }: Stage): Promise<void> {
+  const leader = await release.leader();
+  // The kill also ends this command, so only the pod's status shows whether it has worked.
+  const command = ["exec", leader, "--", "prlimit", "--pid=1", "--cpu=1:1"];
+  const output = await cluster.kubectl(command).catch(String);
+  const wasKilled = async () => {
+    const { status } = await cluster.get<Pod>("pod", leader);
+    assert.equal(status.containerStatuses?.[0]?.lastState.terminated?.exitCode, 137, output);
+    return true;
+  };
+  await waitUntil(wasKilled, { ...PATIENTLY, what: `${leader} to be killed` });
+  await release.settle();
+}
+
+async function loseVolume({ cluster, release }: Stage): Promise<void> {
+  const leader = await release.leader();
+  const claim = `pvc/data-${leader}`;
+  const volume = () => cluster.kubectl(["get", claim, "--output=jsonpath={.spec.volumeName}"]);
+  const before = await volume();
+  await cluster.kubectl(["delete", claim, `pod/${leader}`]);
+  await release.settle();
+  assert.notEqual(await volume(), before, "the pod still has its volume");
+}
+
+/** Stops a scale-down between its hooks and the change of the StatefulSet. */
+async function restartSurplusPod({ cluster, release }: Stage): Promise<void> {
+  await release.resize(5);
+  await release.runHooks("--set=replicaCount=3");
+  await cluster.kubectl(["delete", "pod", "kvnode-4"]);
+  const isRunning = async () => {
+    return (await cluster.get<Pod>("pod", "kvnode-4")).status.containerStatuses?.[0]?.state.running;
+  };
+  await waitUntil(isRunning, { ...PATIENTLY, what: "kvnode-4 to restart" });
+  await Bun.sleep(WATCH_MS);
+  assert.equal((await release.members()).length, 3, "a surplus pod has joined again");
+  await release.resize(3);
+}
+
+function wrong(value: string): Scenario["run"] {
+  return async ({ release }) => {
+    const before = await release.podIds();
+    await release.startUpgrade(`--set=${value}`);
+    const isReplaced = async () => ![undefined, before[2]].includes((await release.podIds())[2]);
+    await waitUntil(isReplaced, { ...PATIENTLY, what: "the update to replace the last pod" });
+    await Bun.sleep(WATCH_MS);
+    assert.deepEqual((await release.pods()).map(isReady), [true, true, false]);
+    await release.rollback();
+    assert.deepEqual((await release.podIds()).slice(0, 2), before.slice(0, 2));
+  };
+}
+
+async function wrongSecret(stage: Stage): Promise<void> {
+  const { data } = await stage.cluster.get<{ data: object }>("secret", "kvnode");
+  await stage.cluster.create({
+    apiVersion: "v1",
+    kind: "Secret",
+    metadata: { name: "wrong" },
+    data: { ...data, "peer-secret": btoa(crypto.randomUUID()) },
+  });
+  await wrong("auth.existingSecret=wrong")(stage);
+}
+
+async function reinstall({ release, writers }: Stage): Promise<void> {
+  await release.uninstall();
+  await release.install();
+  await release.test();
+  // The Service has a new IP address, and DNS may give the old one for a while.
+  await waitUntil(() => writers.judge(release.name, 0), { ...PATIENTLY, what: "the Service" });
+}
+
+async function backUpAndRestore({ cluster, writers, image }: Stage): Promise<void> {
+  const startMs = await writers.now();
+  await cluster.kubectl(["create", "job", "manual", "--from=cronjob/kvnode-backup"]);
+  await cluster.kubectl(["wait", "--for=condition=Complete", "job/manual", "--timeout=5m"]);
+  const copy = new Release(cluster, "kvnode-new", image, ["auth.existingSecret=kvnode"]);
+  await copy.install();
+
+  const [, tools = ""] = /^```yaml\n(.*?)^```/ms.exec(readFileSync(DATA_GUIDE, "utf8")) ?? [];
+  const pod = tools.replace("IMAGE", `${image.repository}:${image.tag}`);
+  await cluster.kubectl(["create", "--filename=-"], pod);
+  await cluster.kubectl(["wait", "--for=condition=Ready", "pod/kvnode-tools", "--timeout=5m"]);
+  const restore = ["restore", "/backups/manual.kvbackup.zst", "--node", `${copy.name}:5000`];
+  await cluster.kubectl(["exec", "kvnode-tools", "--", "kvnode", ...restore]);
+
+  const { checked, ...faults } = await writers.judge(copy.name, startMs);
+  assert(checked > 0, "nothing was written before the backup");
+  assert.deepEqual(faults, { lost: 0, extra: 0 });
+  await copy.uninstall();
+}
+
+/** The group shrinks too, because that needs the hooks, and their Job needs TLS. */
+async function addByTemplate({ cluster, image }: Stage): Promise<void> {
+  const name = "kvnode-tls";
+  await createCertificates(cluster, name);
+  const values = ["auth.existingSecret=kvnode", `tls.existingSecret=${name}`];
+  const release = new Release(cluster, name, image, values);
+  for (const size of ["--set=replicaCount=3", "--set=replicaCount=1"]) {
+    await release.runHooks(size);
+    await cluster.kubectl(["apply", "--filename=-"], await release.template("--no-hooks", size));
+    await release.settle();
+    await release.kvnode("add", "visits", "--node", `https://${name}:5000`);
+  }
+  assert.equal((await release.kvnode("get", "visits")).trim(), "2");
+}
+
+async function createCertificates(cluster: Cluster, name: string): Promise<void> {
+  const directory = mkdtempSync(join(tmpdir(), "kvnode-test-"));
+  try {
+    const pods = [0, 1, 2].map((number) => `${name}-${number}.${name}-nodes`);
+    const args = ["certificates", name, ...pods, "--out", directory];
+    outputOf(await runKvnode(args), "kvnode certificates");
+    const files = { "tls.crt": "node.pem", "tls.key": "node.key", "ca.crt": "ca.pem" };
+    const flags = Object.entries(files).map(([key, file]) => {
+      return `--from-file=${key}=${join(directory, file)}`;
+    });
+    await cluster.kubectl(["create", "secret", "generic", name, ...flags]);
+  } finally {
+    rmSync(directory, { recursive: true });
+  }
+}

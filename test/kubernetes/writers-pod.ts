@@ -1,0 +1,93 @@
+/**
+ * Runs in a pod. Each of six connections to the Service appends 1, 2, 3… to its own list, and never
+ * repeats a write. The pod answers the requests of writers.ts over HTTP.
+ */
+import { Redis, ReplyError } from "ioredis";
+import { Ledger, type Verdict } from "./ledger.ts";
+
+const WRITERS = 6;
+const INTERVAL_MS = 100;
+
+export interface Period {
+  /** By the pod's clock. */
+  readonly endMs: number;
+  readonly writes: number;
+  /** The longest time for which any one writer got no acknowledgment, less its interval. */
+  readonly pauseMs: number;
+  readonly errors: Readonly<Record<string, number>>;
+}
+
+const ledgers = Array.from({ length: WRITERS }, () => new Ledger());
+let errors: Record<string, number> = {};
+let periodStartMs = performance.now();
+
+/** The timeout of commands is the one that the docs advise. */
+async function connect(host: string): Promise<Redis> {
+  const redis = new Redis({
+    host,
+    password: process.env.PASSWORD,
+    lazyConnect: true,
+    enableReadyCheck: false,
+    retryStrategy: () => null,
+    connectTimeout: 2_000,
+    commandTimeout: 10_000,
+  });
+  // The failed call reports the error.
+  redis.on("error", () => {});
+  await redis.connect();
+  return redis;
+}
+
+async function write(ledger: Ledger, index: number): Promise<void> {
+  let redis: Redis | undefined;
+  for (let number = 1; ; number++) {
+    try {
+      if (redis?.status !== "ready") redis = await connect("kvnode");
+      await redis.rpush(`list:${index}`, number);
+      ledger.acknowledge(number, performance.now());
+    } catch (error) {
+      const isReply = error instanceof ReplyError;
+      const kind = isReply ? (error as Error).message.replace(/ .*/s, "") : "connection";
+      errors[kind] = (errors[kind] ?? 0) + 1;
+      ledger.fail(number, kind);
+      if (!isReply) redis?.disconnect();
+    }
+    await Bun.sleep(INTERVAL_MS);
+  }
+}
+
+function endPeriod(): Period {
+  const endMs = performance.now();
+  const all = ledgers.map((ledger) => ledger.activity(periodStartMs, endMs));
+  const pauseMs = Math.max(...all.map(({ gapMs }) => gapMs)) - INTERVAL_MS;
+  const period = { endMs, writes: sum(all.map(({ writes }) => writes)), pauseMs, errors };
+  periodStartMs = endMs;
+  errors = {};
+  return period;
+}
+
+async function judge(host: string, asOfMs: number): Promise<Verdict> {
+  const redis = await connect(host);
+  const verdicts = await Promise.all(
+    ledgers.map(async (ledger, index) => {
+      return ledger.judge((await redis.lrange(`list:${index}`, 0, -1)).map(Number), asOfMs);
+    }),
+  ).finally(() => redis.disconnect());
+  const total = (field: keyof Verdict) => sum(verdicts.map((verdict) => verdict[field]));
+  return { checked: total("checked"), lost: total("lost"), extra: total("extra") };
+}
+
+function sum(numbers: readonly number[]): number {
+  return numbers.reduce((total, number) => total + number, 0);
+}
+
+Bun.serve({
+  port: 8080,
+  routes: {
+    "/now": () => Response.json(performance.now()),
+    "/period": () => Response.json(endPeriod()),
+    "/judge/:host/:asOfMs": async ({ params }) =>
+      Response.json(await judge(params.host, Number(params.asOfMs))),
+  },
+});
+await Promise.all(ledgers.map(write));

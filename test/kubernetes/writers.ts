@@ -1,0 +1,64 @@
+/** Starts the pod that writes during the scenarios, and asks it what it has seen. */
+import { join } from "node:path";
+import { waitUntil } from "../support/runner/wait-until.ts";
+import type { Cluster } from "./cluster.ts";
+import type { Verdict } from "./ledger.ts";
+import { type Image, PATIENTLY } from "./release.ts";
+import type { Period } from "./writers-pod.ts";
+
+export class Writers {
+  readonly #cluster: Cluster;
+
+  constructor(cluster: Cluster) {
+    this.#cluster = cluster;
+  }
+
+  /** With BUN_BE_BUN, kvnode's executable runs a script, so the cluster needs no second image. */
+  async start({ repository, tag }: Image): Promise<void> {
+    const entrypoints = [join(import.meta.dir, "writers-pod.ts")];
+    const { outputs } = await Bun.build({ entrypoints, target: "bun", minify: true });
+    const common = { apiVersion: "v1", metadata: { name: "writers" } };
+    const data = { "main.js": await outputs[0]?.text() };
+    await this.#cluster.create({ ...common, kind: "ConfigMap", data });
+    const container = {
+      name: "writers",
+      image: `${repository}:${tag}`,
+      imagePullPolicy: "IfNotPresent",
+      args: ["/writers/main.js"],
+      env: [
+        { name: "BUN_BE_BUN", value: "1" },
+        { name: "PASSWORD", valueFrom: { secretKeyRef: { name: "kvnode", key: "password" } } },
+      ],
+      resources: { requests: { cpu: "100m" } },
+      securityContext: { allowPrivilegeEscalation: false, capabilities: { drop: ["ALL"] } },
+      volumeMounts: [{ name: "writers", mountPath: "/writers" }],
+    };
+    const spec = {
+      // A restart would forget the acknowledged writes.
+      restartPolicy: "Never",
+      terminationGracePeriodSeconds: 1,
+      securityContext: { runAsNonRoot: true, seccompProfile: { type: "RuntimeDefault" } },
+      containers: [container],
+      volumes: [{ name: "writers", configMap: { name: "writers" } }],
+    };
+    await this.#cluster.create({ ...common, kind: "Pod", spec });
+    const isWriting = async () => (await this.endPeriod()).writes > 0;
+    await waitUntil(isWriting, { ...PATIENTLY, what: "the writers to succeed" });
+    await this.endPeriod();
+  }
+
+  /** The pod's clock, in ms. */
+  now(): Promise<number> {
+    return this.#cluster.ask("writers:8080", "/now");
+  }
+
+  /** Returns what has happened since the previous call. */
+  endPeriod(): Promise<Period> {
+    return this.#cluster.ask("writers:8080", "/period");
+  }
+
+  /** Compares the lists behind a Service with the writes that were acknowledged until then. */
+  judge(service: string, asOfMs: number): Promise<Verdict> {
+    return this.#cluster.ask("writers:8080", `/judge/${service}/${asOfMs}`);
+  }
+}
