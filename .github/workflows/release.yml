@@ -134,3 +134,25 @@ jobs:
         env:
           GH_TOKEN: ${{ github.token }}
           GH_REPO: ${{ github.repository }}
+
+  # The chart names the image, so it comes last.
+  chart:
+    needs: publish
+    permissions:
+      contents: read
+      packages: write
+    runs-on: ubuntu-latest
+    timeout-minutes: 10
+    steps:
+      - uses: actions/checkout@v7
+      - uses: azure/setup-helm@v4
+      - name: Name the published image in the chart, and push the chart
+        shell: bash
+        run: |
+          name="ghcr.io/${GITHUB_REPOSITORY,,}"
+          sed -i "s|^  repository: kvnode$|  repository: $name|" deploy/helm/kvnode/values.yaml
+          helm package deploy/helm/kvnode
+          helm registry login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<< "$GH_TOKEN"
+          helm push "kvnode-${GITHUB_REF_NAME#v}.tgz" "oci://${name%/*}/charts"
+        env:
+          GH_TOKEN: ${{ github.token }}
