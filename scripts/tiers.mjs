@@ -28,6 +28,8 @@ export const LISTED = {
     "browser/",
     "model/",
     "package/audit.test.ts",
+    // Unlike the rest of its folder, this needs only Helm, which it starts for each case.
+    "deploy/chart.test.ts",
     // These wait for real timeouts.
     "client/failover.test.ts",
     "http/watch-cut-off.test.ts",

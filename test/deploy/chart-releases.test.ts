@@ -1,0 +1,77 @@
+/** What the chart decides by reading the cluster, on a control plane that runs no containers. */
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
+import { has } from "../support/runner/needs.ts";
+import { FAST_ROOT, temporaryDirectories } from "../support/runner/temporary-directory.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
+import { ControlPlane, HAS_KUBERNETES } from "./control-plane.ts";
+import { CHART, helm } from "./rendered-chart.ts";
+
+const newDirectory = temporaryDirectories(FAST_ROOT);
+
+describe.if(HAS_KUBERNETES && has("helm"))("a release", () => {
+  const plane = new ControlPlane(newDirectory());
+  beforeAll(async () => {
+    await plane.start();
+    await plane.addMachine("only");
+    for (const name of ["a", "b", "c"]) await plane.addVolume(name);
+  });
+  afterAll(() => plane.stop());
+
+  /** No Job runs here, so a command that waits for the chart's Job fails. */
+  async function inNamespace(name: string) {
+    const kubectl = async (...args: string[]) => {
+      const { code, stdout, stderr } = await plane.kubectl([`--namespace=${name}`, ...args]);
+      expect(code, stderr).toBe(0);
+      return stdout;
+    };
+    const run = async (...args: string[]) => {
+      const common = [plane.kubectlOptions[0]!, `--namespace=${name}`, "--timeout=10s"];
+      const { code, stderr } = await helm(...args, ...common);
+      if (code !== 0) throw new Error(stderr);
+      return stderr;
+    };
+    await kubectl("create", "namespace", name);
+    return {
+      kubectl,
+      uninstall: () => run("uninstall", "kvnode"),
+      deploy: (values = "") =>
+        run("upgrade", "--install", "kvnode", CHART, "--reuse-values", `--set=${values}`),
+    };
+  }
+
+  test("meets the restricted standard, and fits on one machine", async () => {
+    const { kubectl, deploy } = await inNamespace("small");
+    const standard = ["enforce", "warn"].map((it) => `pod-security.kubernetes.io/${it}=restricted`);
+    await kubectl("label", "namespace", "small", ...standard);
+    const options = "backup.enabled=true,networkPolicy.enabled=true,tls.existingSecret=tls";
+    expect(await deploy(options)).not.toMatch(/warning/i);
+    const machines = () => kubectl("get", "pods", "--output=jsonpath={..nodeName}");
+    await waitUntil(async () => (await machines()) === "only only only", { what: "three pods" });
+  });
+
+  test("keeps its password and claims, and returns only at its earlier size", async () => {
+    const { kubectl, deploy, uninstall } = await inNamespace("kept");
+    const secrets = () => kubectl("get", "secret", "kvnode", "--output=jsonpath={.data}");
+    await deploy("backup.enabled=true");
+    const first = await secrets();
+    await deploy("replicaCount=5,backup.enabled=false");
+    const claims = () => kubectl("get", "pvc", "--output=name");
+    await waitUntil(async () => (await claims()).includes("data-kvnode-4"), { what: "the claims" });
+    await uninstall();
+    expect((await claims()).trim().split("\n")).toHaveLength(6);
+
+    await expect(deploy()).rejects.toThrow("install with replicaCount=5");
+    await deploy("replicaCount=5,backup.enabled=true");
+    expect(await secrets()).toBe(first);
+  });
+
+  test("refuses other volumes, until the StatefulSet is deleted as the guide says", async () => {
+    const { kubectl, deploy } = await inNamespace("volumes");
+    await deploy("persistence.size=1024Mi");
+    await deploy("persistence.size=1Gi");
+    await expect(deploy("persistence.size=20Gi")).rejects.toThrow("size must stay 1Gi");
+    await expect(deploy("persistence.storageClass=fast")).rejects.toThrow("restore a backup");
+    await kubectl("delete", "statefulset", "kvnode");
+    await deploy("persistence.size=20Gi");
+  });
+});
