@@ -1,7 +1,7 @@
 # Three nodes on three different machines: kubectl apply -f deploy/kubernetes/kvnode.yaml
 # Before the first apply, create the secret that keeps the pods of other installations out:
 #   kubectl create secret generic kvnode-peers --from-literal=PEER_SECRET="$(openssl rand -hex 32)"
-# If the pods already run, add it in two steps instead; see docs/operate/kubernetes.md.
+# If the pods already run, add it in two steps instead; see docs/operate/kubernetes-manifests.md.
 # After changing this file, apply it and run deploy/kubernetes/rollout.sh. Needs Kubernetes 1.28.
 # Clients in the cluster connect to http://kvnode:5000, which routes to any ready node.
 # Redis clients use port 6379 there, or list kvnode-0.kvnode-nodes:6379 and the other pods

@@ -2,7 +2,7 @@
 #   kubectl apply -f deploy/kubernetes/etcd.yaml -f deploy/kubernetes/partitioned.yaml
 # Before the first apply, create the secret that keeps the pods of other installations out:
 #   kubectl create secret generic kvnode-partitioned-peers --from-literal=PEER_SECRET="$(openssl rand -hex 32)"
-# If the pods already run, add it in two steps instead; see docs/operate/kubernetes.md.
+# If the pods already run, add it in two steps instead; see docs/operate/kubernetes-manifests.md.
 # After changing this file, apply it and run deploy/kubernetes/rollout.sh, first with
 # STATEFULSET=kvnode-controller and then with STATEFULSET=kvnode-worker.
 # Clients in the cluster connect to http://kvnode-partitioned:5000, which routes to any ready worker.

@@ -20,7 +20,7 @@ note_missing_secret() {
   secret=$(kubectl "$@" get statefulset "$name" -o jsonpath="{$container.envFrom[*].secretRef.name}")
   case "$secret" in *-peers) ;; *) return ;; esac
   case $(kubectl "$@" get secret "${secret##* }" 2>&1) in
-    *NotFound*) echo "These pods have no peer secret, so a pod of another installation could join them: see 'Add the secret to a running installation' in docs/operate/kubernetes.md." ;;
+    *NotFound*) echo "These pods have no peer secret, so a pod of another installation could join them: see 'Add the secret to a running installation' in docs/operate/kubernetes-manifests.md." ;;
   esac
 }
 

@@ -123,7 +123,7 @@ test.each(["kvnode", "partitioned", "etcd"])(
 test.each(["kvnode", "partitioned"])("all pods of %s.yaml use the secret of the guide", (name) => {
   const manifest = read(`deploy/kubernetes/${name}.yaml`);
   const [command, secret] = /kubectl create secret generic (\S+) .*PEER_SECRET.*/.exec(manifest)!;
-  expect(read("docs/operate/kubernetes.md")).toContain(command);
+  expect(read("docs/operate/kubernetes-manifests.md")).toContain(command);
   const all = Bun.YAML.parse(manifest) as Resource[];
   for (const { spec } of all.filter(({ kind }) => kind === "StatefulSet")) {
     const envFrom = [{ secretRef: { name: secret, optional: true } }];

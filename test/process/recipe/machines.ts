@@ -15,7 +15,7 @@ import {
 } from "../../support/processes/kvnode-process.ts";
 
 const ROOT = resolve(import.meta.dir, "../../..");
-const PAGES = ["deploy", "upgrade", "recovery", "members", "kubernetes"].map((name) => {
+const PAGES = ["deploy", "upgrade", "recovery", "members", "kubernetes-manifests"].map((name) => {
   return readFileSync(join(ROOT, `docs/operate/${name}.md`), "utf8");
 });
 const UNIT = "/etc/systemd/system/kvnode.service";
