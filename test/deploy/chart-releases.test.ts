@@ -13,7 +13,7 @@ describe.if(HAS_KUBERNETES && has("helm"))("a release", () => {
   beforeAll(async () => {
     await plane.start();
     await plane.addMachine("only");
-    for (const name of ["a", "b", "c"]) await plane.addVolume(name);
+    for (const name of ["a", "b", "c", "d"]) await plane.addVolume(name);
   });
   afterAll(() => plane.stop());
 
