@@ -68,11 +68,12 @@ async function runOne({ title, isOutage, run }: Scenario, stage: Stage): Promise
   await run(stage);
   // The Service reaches any one node, so the others must have the same data.
   await release.kvnode("check", "--wait", "30s");
+  // A pause must not be split between two steps.
+  await writers.untilWriting();
   const period = await writers.endPeriod();
   const verdict = await writers.judge(release.name, period.endMs);
   printLine(rowOf(title, period, verdict));
   const faults = [
-    period.writes === 0 && "no write succeeded",
     verdict.lost > 0 && "acknowledged writes are lost",
     verdict.extra > 0 && "writes are doubled, or applied although refused",
     !isOutage && period.pauseMs >= PLANNED_PAUSE_MS_MAX && "writes paused for too long",

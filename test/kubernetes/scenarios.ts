@@ -36,7 +36,7 @@ export const SCENARIOS: readonly Scenario[] = [
   { name: "upgrade", title: "roll back", run: ({ release }) => release.rollback() },
   { name: "drain", title: "drain each machine", run: drainEach },
   { name: "kill", title: "kill the leader", isOutage: true, run: killLeader },
-  { name: "volume", title: "lose the leader's volume", run: loseVolume },
+  { name: "volume", title: "delete the leader's volume", run: loseVolume },
   { name: "five", title: "3→5", run: resizeTo(5) },
   { name: "five", title: "5→3", run: resizeTo(3) },
   { name: "five", title: "3→5 on old volumes", run: resizeTo(5) },
@@ -138,12 +138,10 @@ async function wrongSecret(stage: Stage): Promise<void> {
   await wrong("auth.existingSecret=wrong")(stage);
 }
 
-async function reinstall({ release, writers }: Stage): Promise<void> {
+async function reinstall({ release }: Stage): Promise<void> {
   await release.uninstall();
   await release.install();
   await release.test();
-  // The Service has a new IP address, and DNS may give the old one for a while.
-  await waitUntil(() => writers.judge(release.name, 0), { ...PATIENTLY, what: "the Service" });
 }
 
 async function backUpAndRestore({ cluster, writers, image }: Stage): Promise<void> {

@@ -56,6 +56,11 @@ async function write(ledger: Ledger, index: number): Promise<void> {
   }
 }
 
+function areAllWriting(): boolean {
+  const nowMs = performance.now();
+  return ledgers.every((ledger) => ledger.activity(nowMs - 1_000, nowMs).writes > 0);
+}
+
 function endPeriod(): Period {
   const endMs = performance.now();
   const all = ledgers.map((ledger) => ledger.activity(periodStartMs, endMs));
@@ -85,6 +90,7 @@ Bun.serve({
   port: 8080,
   routes: {
     "/now": () => Response.json(performance.now()),
+    "/writing": () => Response.json(areAllWriting()),
     "/period": () => Response.json(endPeriod()),
     "/judge/:host/:asOfMs": async ({ params }) =>
       Response.json(await judge(params.host, Number(params.asOfMs))),

@@ -42,9 +42,13 @@ export class Writers {
       volumes: [{ name: "writers", configMap: { name: "writers" } }],
     };
     await this.#cluster.create({ ...common, kind: "Pod", spec });
-    const isWriting = async () => (await this.endPeriod()).writes > 0;
-    await waitUntil(isWriting, { ...PATIENTLY, what: "the writers to succeed" });
+    await this.untilWriting();
     await this.endPeriod();
+  }
+
+  async untilWriting(): Promise<void> {
+    const isWriting = () => this.#cluster.ask<boolean>("writers:8080", "/writing");
+    await waitUntil(isWriting, { ...PATIENTLY, what: "every writer to succeed" });
   }
 
   /** The pod's clock, in ms. */
