@@ -50,7 +50,7 @@ async function write(ledger: Ledger, index: number): Promise<void> {
       const kind = isReply ? (error as Error).message.replace(/ .*/s, "") : "connection";
       errors[kind] = (errors[kind] ?? 0) + 1;
       ledger.fail(number, kind);
-      if (!isReply) redis?.disconnect();
+      if (!isReply && redis?.status === "ready") redis.disconnect();
     }
     await Bun.sleep(INTERVAL_MS);
   }
