@@ -40,7 +40,7 @@ export interface Resource {
 
 /** Helm gets no kubeconfig but the one that `args` name. */
 export async function helm(...args: string[]) {
-  const env = { PATH: process.env.PATH, HOME: process.env.HOME, KUBECONFIG: "/dev/null" };
+  const env = { PATH: process.env.PATH, HOME: process.env.HOME, KUBECONFIG: "/nonexistent" };
   const { exitCode, stdout, stderr } = await Bun.$`helm ${args}`.env(env).quiet().nothrow();
   return { code: exitCode, stdout: `${stdout}`, stderr: `${stderr}` };
 }
