@@ -18,7 +18,7 @@ export function readOptions(args: readonly string[]): Options | undefined {
   const command = new Command("npm run test:kubernetes --")
     .description(
       "Installs the chart in a new namespace, and does what operators do while clients write. " +
-        "It cordons the cluster's machines in turn, so use a cluster for tests, with three workers.",
+        "It cordons machines in turn, so use a cluster for tests, with three workers.",
     )
     .option("--context <name>", "the cluster's context in your kubeconfig (required)")
     .option("--image <name:tag>", "a kvnode image that the cluster can run (required)", parseImage)
