@@ -52,7 +52,7 @@ export function noRoomFor(subject: string, bytes: number, parts: RoomParts): Sav
   // Space may have been freed since the save failed, so keep the advised amount positive.
   const lackingBytes = Math.max(MARGIN_BYTES, bytes - roomToSave(parts));
   return new SaveError(
-    `${subject} takes ${roundBytes(bytes)} in ${directory}, where the disk is full but for ` +
-      `the room that the node keeps to delete keys; free at least ${roundBytes(lackingBytes)}.`,
+    `${subject} takes ${roundBytes(bytes)} in ${directory}, but the disk is full apart from ` +
+      `the node's reserve for deleting keys; free at least ${roundBytes(lackingBytes)}.`,
   );
 }
