@@ -25,13 +25,18 @@ export interface Waiter {
   readonly client?: number | undefined;
 }
 
+export type Writer = Pick<Waiter, "client">;
+
 /**
  * Observes the leader's writes and the reads of scripts, so that client-side caches can be
  * invalidated (redis/tracking).
  */
 export interface ChangeObserver {
-  /** Reports a batch of writes, before they are applied to the leader's replica. */
-  wrote(writes: readonly Write[], client: number | undefined, leader: Proposer): void;
+  /**
+   * Reports a batch of writes, before they are applied to the leader's replica. Background work,
+   * such as the sweep of a flush, has no `writer`.
+   */
+  wrote(writes: readonly Write[], writer: Writer | undefined, leader: Proposer): void;
   /** Reports that a script of this client has read the key. */
   read(key: string, client: number): void;
   /** Reports that all keys with this stored prefix are about to be deleted. */

@@ -92,7 +92,7 @@ export class LeaderProposer implements Proposer {
   propose(writes: readonly Write[], waiter: Waiter | undefined): number {
     const { leader, clock, sender } = this.#parts;
     const nowMs = clock.nowMs();
-    this.observer?.wrote(writes, waiter?.client, this);
+    this.observer?.wrote(writes, waiter, this);
     const entries = leader.accept(writes, this.#timeouts.at(nowMs), waiter);
     if (waiter !== undefined) {
       this.#writes += 1;

@@ -6,7 +6,7 @@
 import type { Cancel, Clock } from "#base/clock.ts";
 import { bytesOfKey } from "#base/encoding/binary-keys.ts";
 import type { Peers } from "#core/contracts/interfaces/peers.ts";
-import type { ChangeObserver, Proposer } from "#core/contracts/interfaces/proposer.ts";
+import type { ChangeObserver, Proposer, Writer } from "#core/contracts/interfaces/proposer.ts";
 import type { Write } from "#core/entries/formats/entry.ts";
 import { clientKey } from "#core/entries/keys/databases.ts";
 import { covers, isInternal } from "#core/entries/keys/internal-keys.ts";
@@ -82,17 +82,20 @@ export class Changes implements ChangeObserver {
     );
   }
 
-  wrote(writes: readonly Write[], client: number | undefined, leader: Proposer): void {
+  wrote(writes: readonly Write[], writer: Writer | undefined, leader: Proposer): void {
     const { replica } = leader;
     // Don't report deleted keys that a flush already covers, unless the group has nodes of release
     // 0.9. Those nodes may skip a flush, so they need the individual keys.
     const isFlushing = replica.hasHiddenKeys || this.#flushed.length > 0;
     const omitsFlushed = isFlushing && leader.releases === "current";
+    // A batch of requests deletes a hidden key after setting it, and a client may have read it
+    // in between. So only background work may leave out hidden keys.
     const isFlushed = (key: string) =>
-      this.#flushed.some((prefix) => covers(prefix, key)) || replica.isHidden(key);
+      this.#flushed.some((prefix) => covers(prefix, key)) ||
+      (writer === undefined && replica.isHidden(key));
     for (const { key, value } of writes) {
       if (isInternal(key) || (omitsFlushed && value === undefined && isFlushed(key))) continue;
-      this.#add(ITEM.changed, client ?? 0, key);
+      this.#add(ITEM.changed, writer?.client ?? 0, key);
     }
   }
 

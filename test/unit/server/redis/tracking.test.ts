@@ -3,8 +3,10 @@ import { expect, test } from "bun:test";
 import { Budget } from "#base/memory/budget.ts";
 import type { TopicHandler } from "#core/contracts/interfaces/peers.ts";
 import type { Proposer } from "#core/contracts/interfaces/proposer.ts";
+import { FLUSH_KEY, FlushMarks } from "#core/entries/flush-marks.ts";
 import { Replica } from "#core/entries/replica.ts";
 import { VirtualClock } from "#playground/simulation/virtual-clock.ts";
+import { Changes } from "#server/redis/tracking/changes.ts";
 import type { Tracker } from "#server/redis/tracking/tracker.ts";
 import { Tracking } from "#server/redis/tracking/tracking.ts";
 
@@ -67,6 +69,26 @@ test.each<[string, (parts: Parts) => void]>([
   happen(parts);
   expect(parts.flushesIn(2_600)).toBeGreaterThan(0);
   expect(parts.flushesIn(5_000)).toBe(10);
+});
+
+test("a client's delete of a flushed key is reported, but not the sweep's", () => {
+  const { leader } = setUp();
+  Object.assign(leader, { releases: "current" });
+  const marks = FlushMarks.format([""], undefined);
+  leader.replica.apply({ key: "swept", value: "1", epoch: 1, sequence: 1 });
+  leader.replica.apply({ key: "lock", value: "1", epoch: 1, sequence: 2 });
+  leader.replica.apply({ key: FLUSH_KEY, value: marks, epoch: 1, sequence: 3 });
+  const clock = new VirtualClock();
+  const items: string[] = [];
+  const peers = { serve() {}, broadcast() {} };
+  const changes = new Changes({ peers, clock, leaders: () => [leader] }, ([, ...rest]) => {
+    items.push(...rest);
+  });
+  changes.wrote([{ key: "swept", value: undefined }], undefined, leader);
+  // This is all that remains of a batch with SET, another client's GET, and DEL.
+  changes.wrote([{ key: "lock", value: undefined }], {}, leader);
+  clock.advanceNow(1);
+  expect(items).toEqual(["c0 lock"]);
 });
 
 test("after the last client has left, no write is observed and no message is sent", () => {
