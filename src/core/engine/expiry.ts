@@ -161,8 +161,9 @@ export class Expiry {
         this.#writes.wake();
         view.checked.reset(key);
         // Delete a hash that a flush hides. Its expired fields would otherwise stay first in the
-        // expiry index, and hold up those of other hashes.
-        if (replica.isHidden(key)) view.delete(key);
+        // expiry index, and hold up those of other hashes. If this batch has written the key again,
+        // the replica still has the hidden hash, but a delete would remove the new value.
+        if (replica.isHidden(key) && view.written(key) === undefined) view.delete(key);
         if (view.live(view.header(key))?.type !== "hash") return;
         view.work.unheld(() => new Hash(view, key).deleteExpired(entries), Infinity);
         if (!view.has(key)) view.events?.add("g del", key);

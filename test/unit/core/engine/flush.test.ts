@@ -145,6 +145,28 @@ test("requests that wait behind a mark stay out of its batch", async () => {
   expect(keysAt()).toEqual(["after"]);
 });
 
+test.each([
+  ["packed", "1"],
+  ["large", "long".repeat(2_000)],
+])("the expiry of a flushed %s hash's field keeps a write behind the mark", async (_, value) => {
+  const { group, service, ask } = await startGroup();
+  await ask(["HSET", "hash", "old", value]);
+  await ask("HPEXPIRE hash 200 FIELDS 1 old");
+  const send = (operations: readonly Operation[]) =>
+    service.execute({ conditions: [], operations, unversioned: true });
+  const args = ["FLUSHDB", FLUSH_OPTIONS.mayMark, "0"];
+  // While the mark is uncommitted, the field's removal queues behind HSET, and joins its batch.
+  group.stall(0, 1);
+  const answers = Promise.all([
+    send([callBy(SESSION, { keys: [], args, writes: true })]),
+    send(operationsOf("HSET hash new 1", server)),
+  ]);
+  await group.clock.advance(500);
+  group.resume(0, 1);
+  await group.outcome(answers);
+  expect(await ask("HKEYS hash")).toBe("*1\r\n$3\r\nnew\r\n");
+});
+
 test("a save and a local backup during a sweep have none of the old keys", async () => {
   const { group, ask, flush } = await startGroup();
   await group.untilEqual();
