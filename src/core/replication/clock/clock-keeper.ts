@@ -53,7 +53,9 @@ export class ClockKeeper {
     this.#stored = host.record.clock;
     if (unixClock !== undefined && !this.#hasPeer && !this.#hasOutrunReading(metadata)) {
       const stepped = () => void clock.after(0, () => this.#stepped());
-      this.#unix = new UnixClock({ ...unixClock, clock, metadata, stored: this.#stored, stepped });
+      const hasTtls = host.replica.expiringKeys > 0 || host.replica.hasExpiringFields;
+      const stored = this.#stored;
+      this.#unix = new UnixClock({ ...unixClock, clock, metadata, stored, hasTtls, stepped });
       this.#loggedDowntimeMs = this.#unix.downtimeMs;
     } else if (!host.empty || host.rolledBack) {
       this.#restart = { metadataMs: metadata.clockMs };

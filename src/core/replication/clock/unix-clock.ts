@@ -34,6 +34,8 @@ interface UnixClockParts {
   readonly stored: ClockReading | undefined;
   /** The origin that the node's last save or load has used, if any. */
   readonly savedOriginMs: number | undefined;
+  /** Whether any key or field has a TTL. */
+  readonly hasTtls: boolean;
   /** Called from within `read` when the wall clock has jumped by at least STEP_MS_MIN. */
   stepped(): void;
 }
@@ -92,11 +94,14 @@ export class UnixClock implements UnixClockView {
  * Returns the Unix time at which the group clock read 0. For an existing data directory, that is
  * the difference between the wall clock and the group clock in the stored reading.
  */
-function originOf({ clock, metadata, stored, savedOriginMs }: UnixClockParts): number {
+function originOf({ clock, metadata, stored, savedOriginMs, hasTtls }: UnixClockParts): number {
   if (metadata.clockMs === 0) return NEW_ORIGIN_MS;
   // Releases 0.1 and 0.2 stored no reading, so their downtime is unknown.
   const { timeOfDayMs, clockMs } = stored ?? { ...metadata, timeOfDayMs: clock.timeOfDayMs() };
   const originMs = Math.floor(timeOfDayMs - clockMs);
+  // An origin in the future may come from a wall clock that was ahead, and would then extend every
+  // TTL in every later save. Without TTLs, no stored time depends on that origin, so replace it.
+  if (!hasTtls && originMs >= clock.timeOfDayMs()) return NEW_ORIGIN_MS;
   const shownMs = savedOriginMs ?? originMs;
   return Math.abs(shownMs - originMs) <= ORIGIN_SLACK_MS ? shownMs : originMs;
 }

@@ -176,6 +176,21 @@ describe("an older directory", () => {
       expect(node.expiryTimes("long")).toEqual(times);
     },
   );
+
+  test("without TTLs drops an origin that a clock which was ahead has left", async () => {
+    const node = await Single.start({ isOlder: true });
+    await node.step(YEAR_MS);
+    await node.put("long", 0);
+    await node.clock.advance(2_000);
+    node.useUnixClock(clockOriginOf(node.leading.proposer));
+    await node.restart(0);
+    await node.put("new", 20 * MINUTE_MS);
+    const [shownMs] = node.expiryTimes("new");
+    expect(node.expiryTimes("new")).toEqual([shownMs, shownMs]);
+    await node.restart(0, 5 * MINUTE_MS);
+    expect(node.shown("new")).toEqual([15]);
+    expect(node.expiryTimes("new")).toEqual([shownMs, shownMs]);
+  });
 });
 
 describe("from its first peer on", () => {
