@@ -29,14 +29,21 @@ export class FlushingGroup extends Changing {
 
   /** Resolves to the reply of a command that runs at the leader. */
   ask(line: string | string[]): Promise<string | undefined> {
-    const args = typeof line === "string" ? line.split(" ") : line;
+    return this.#run(this.operationsOf(typeof line === "string" ? line.split(" ") : line));
+  }
+
+  operationsOf(args: string[]): readonly Operation[] {
     const command = commandOf(args);
     if (command.kind === "node") throw new Error(`${args[0]} does not run at a leader`);
     const session = this.#session();
     const isView = command.kind === "view";
-    return this.#run(
-      isView ? [callOf(command, args, session)] : command.plan(args, session).operations,
-    );
+    return isView ? [callOf(command, args, session)] : command.plan(args, session).operations;
+  }
+
+  /** Unlike `ask`, this does not advance the clock until the reply has come. */
+  async send(operations: readonly Operation[]): Promise<string | undefined> {
+    const transaction = { conditions: [], operations, unversioned: true };
+    return (await this.leading.service.execute(transaction)).results[0]?.value;
   }
 
   /** Stores the keys `old:0` and up, in batches of 100. */
@@ -47,11 +54,15 @@ export class FlushingGroup extends Changing {
     }
   }
 
-  /** Writes a mark. `limits` are those that the client's node sends. */
-  flush({ name = "FLUSHDB", prefix = "", limits = ["0", "0"] } = {}) {
+  flush(options?: Parameters<FlushingGroup["flushCall"]>[0]) {
+    return this.#run(this.flushCall(options));
+  }
+
+  /** The operations that write a mark. `limits` are those that the client's node sends. */
+  flushCall({ name = "FLUSHDB", prefix = "", limits = ["0", "0"] } = {}): Operation[] {
     const token = { name: "app", role: "write", prefix } as const;
     const call = { keys: [], args: [name, FLUSH_OPTIONS.mayMark, ...limits], writes: true };
-    return this.#run([callBy({ ...this.#session(), token }, call)]);
+    return [callBy({ ...this.#session(), token }, call)];
   }
 
   poll() {
@@ -73,8 +84,7 @@ export class FlushingGroup extends Changing {
     return { server, protocol: 2, database: this.database, token: undefined } as const;
   }
 
-  async #run(operations: readonly Operation[]) {
-    const transaction = { conditions: [], operations, unversioned: true };
-    return (await this.outcome(this.leading.service.execute(transaction))).results[0]?.value;
+  #run(operations: readonly Operation[]) {
+    return this.outcome(this.send(operations));
   }
 }
