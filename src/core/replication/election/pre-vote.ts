@@ -24,7 +24,14 @@ import { type Answers, decideBootstrap, emptyNeeded, obstacleToBootstrap } from 
 import { addressesOf, type Campaign, copyOf, newVoteCount } from "./campaign.ts";
 import { Deferral } from "./deferral.ts";
 import type { GroupView } from "./hosts.ts";
-import { anotherLeads, conflict, ledWithoutThisNode, notMember, whyUnsafe } from "./refusals.ts";
+import {
+  anotherLeads,
+  conflict,
+  groupExists,
+  ledWithoutThisNode,
+  notMember,
+  whyUnsafe,
+} from "./refusals.ts";
 import { electionTimeouts } from "./timeouts.ts";
 import { newestMembership } from "./vote-count.ts";
 
@@ -253,6 +260,11 @@ export class PreVote {
     return slots.filter((slot) => slot !== own && !this.#answers.has(slot));
   }
 
+  /** The slots of the members that have replied and hold data. */
+  get #holders(): number[] {
+    return [...this.#answers].flatMap(([slot, reply]) => (hasData(reply.voteState) ? slot : []));
+  }
+
   /** The link to the previous leader, if this node is an assigned primary. */
   get #lastLeader(): PeerLink | undefined {
     const { campaign, links } = this.#options;
@@ -314,6 +326,12 @@ export class PreVote {
         if (campaign.assigned !== undefined || own === undefined) {
           const addresses = members.map((member) => member.address);
           return { step: "wait", reason: notMember(addresses, address) };
+        }
+        if (members.length === 1 && membership?.outgoing === undefined) {
+          // Only former or read-only members have replied. As the only voter, this node would ask
+          // nobody in its next campaign, and create a new group although they hold data.
+          const [holder = ""] = addressesOf(campaign, this.#holders);
+          return { step: "wait", reason: groupExists(holder) };
         }
         state.roster.led(membership);
         return { step: "join", identity, slot: own.slot };

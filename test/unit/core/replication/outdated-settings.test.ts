@@ -42,6 +42,21 @@ describe("an empty founder whose settings name only former members", () => {
     await expectToRejoin(group);
   });
 
+  test("creates no group if a removed one knows it as the only voter", async () => {
+    const group = await Changing.start(1);
+    await group.outcome(group.write("key", "1"));
+    const removed = await group.add("n2", true);
+    await group.remove("n2");
+    const empty = group.startNew("n3");
+    const followers = [removed, empty].map(({ settings }) => settings.address);
+    startEmpty(group, group.leader, { followers, writeQuorum: 1 });
+    await group.clock.advance(10_000);
+    expect(group.leader.node.group.empty).toBe(true);
+    expect(group.leader.node.group.waitsFor?.message).toMatch(/n2 holds the data of an existing/);
+    removed.stop();
+    await group.untilHolds(() => group.leader.service.readiness().ready);
+  });
+
   test("creates no group while an emptied one is in contact with a member", async () => {
     const group = await replaced();
     const members = [group.leader, ...group.followers].map(({ settings }) => settings.address);
