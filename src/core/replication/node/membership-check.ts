@@ -13,7 +13,7 @@ import { isLoopback, isSamePlace, withHttps } from "#base/endpoints/loopback.ts"
 import type { Logger } from "#base/logging/log.ts";
 import { kvnode, named } from "#base/text/terms.ts";
 import type { StateMessage } from "../../contracts/protocol/messages.ts";
-import { isLeaving, memberAt } from "../../entries/group/membership.ts";
+import { isLeaving, isRemoved, memberAt } from "../../entries/group/membership.ts";
 import { dialLink } from "../../links/handshake.ts";
 import type { Link, Network } from "../../links/network.ts";
 import { SILENCE_MAX_MS } from "../../links/peer-connection.ts";
@@ -266,6 +266,10 @@ export class MembershipCheck {
     const [own, other] = [record.identity, reply.identity];
     if (empty || reply.voteState.empty || node.secondGroup !== undefined) return;
     if (own === undefined || other === undefined || own.groupId === other.groupId) return;
+    // A removed node with AUTO_JOIN dials its old addresses, even if its group has ended long ago.
+    // If that group still runs, its members dial this node themselves.
+    const { quorum, provenance } = reply.voteState;
+    if (isRemoved(quorum.membership, provenance?.slot ?? -1)) return;
     const members = addressesIn(reply);
     const isMember = members.some((one) => isSamePlace(one, node.settings.address));
     if (!isMember || !isSamePlace(own.members[0] ?? "", other.members[0] ?? "")) return;

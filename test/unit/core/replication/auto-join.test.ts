@@ -67,6 +67,26 @@ describe("nodes with AUTO_JOIN", () => {
 });
 
 describe("a node stays out", () => {
+  test("of a new group at its old group's addresses, which keeps taking writes", async () => {
+    const world = await startDurable(3, AUTO);
+    const { group } = world;
+    const old = world.startNew("n4");
+    await world.untilMembers(4);
+    await group.remove("n4");
+    await group.clock.advance(2_000);
+    world.stop(...group.all);
+    for (const member of [group.leader, ...group.followers]) {
+      world.erase(member);
+      world.restart(member);
+    }
+    await world.untilMembers(3);
+    await world.put("price", "2");
+    world.restart(old);
+    await expectToStayOut(world, old);
+    expect(world.log.reasons("warn", "member.refused")[0]).toContain("data of another group");
+    await world.put("price", "3");
+  });
+
   test("without AUTO_JOIN, whether it is new or was removed", async () => {
     const world = await startDurable(3, AUTO);
     await world.group.remove("follower2");

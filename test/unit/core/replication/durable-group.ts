@@ -56,6 +56,8 @@ export async function startDurable(voters: number, settings: Partial<NodeSetting
     stop,
     restart,
     disk: ({ settings: { nodeId } }: Member) => diskOf(nodeId),
+    /** Gives a stopped node an empty disk. */
+    erase: ({ settings: { nodeId } }: Member) => disks.delete(nodeId),
     /** Starts an empty node whose MEMBERS lists the others and itself. */
     startNew(nodeId: string, change: Partial<NodeSettings> = {}): Member {
       const address = `http://${nodeId}`;
