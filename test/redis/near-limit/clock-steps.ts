@@ -10,6 +10,8 @@ import { DAY_MS, HOUR_MS, START_MS } from "./setup.ts";
 import { restart, type Step } from "./steps.ts";
 
 const DISTANCES_MS = [300, 1_500, 60_000, 8 * HOUR_MS, 30 * DAY_MS, 400 * DAY_MS];
+/** A write stores a reading of the wall clock if none was stored in the last 100 ms. */
+const STORES_CLOCK_AFTER_MS = 150;
 
 /** Draws a time that is not before 1970, and moves the wall clock there. */
 export function moveClock(sequence: Sequence): void {
@@ -42,6 +44,8 @@ async function moveWhileRunning(sequence: Sequence, move: () => void): Promise<v
   move();
   await expectWritesDeleteExpired(sequence);
   await sequence.passTime();
+  // After half of the moves, the next write stores the moved clock. A draw would change the seeds.
+  if (sequence.steps.length % 2 === 1) await Bun.sleep(STORES_CLOCK_AFTER_MS);
   expect(await other.ask("RPUSH awaited it")).toBe(":1\r\n");
   expect(await popped, "the reply to BLPOP").toBe(`*2\r\n${bulk("awaited")}${bulk("it")}`);
 }
