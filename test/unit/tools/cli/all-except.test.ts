@@ -12,7 +12,10 @@ type OnRemoval = (members: Map<string, object>, attempt: number) => object | und
 async function keepFirst(initial: Record<string, object>, onRemoval: OnRemoval = () => undefined) {
   const members = new Map(Object.entries(initial));
   const attempts: string[] = [];
+  // Only requests advance the time, because unrelated timers of this process also read the clock.
+  let nowMs = 0;
   const server = serveLocally(({ method, url }) => {
+    nowMs += 3_000;
     if (method === "DELETE") {
       const name = url.split("%2F").at(-1) as string;
       const refusal = onRemoval(members, attempts.push(name));
@@ -28,8 +31,7 @@ async function keepFirst(initial: Record<string, object>, onRemoval: OnRemoval =
     return Response.json({ members: listed, changing: changing?.address ?? null, ...quorum });
   });
   onTestFinished(() => server.stop(true));
-  let nowMs = 0;
-  using _clock = spyOn(performance, "now").mockImplementation(() => (nowMs += 2_000));
+  using _clock = spyOn(performance, "now").mockImplementation(() => nowMs);
   using stdout = spyOn(process.stdout, "write").mockReturnValue(true);
   using _stderr = spyOn(process.stderr, "write").mockReturnValue(true);
   const { origin } = server.url;
