@@ -90,7 +90,10 @@ test("an archive over a killed node is used by a single node, but not by a membe
 const isRoot = process.getuid?.() === 0;
 const canRefuse = !isRoot || (KVNODE_COMMAND.length === 1 && has("setpriv"));
 
-test.if(canRefuse)("another user's directory is refused with instructions to fix it", () => {
+test.if(canRefuse).each([
+  ["serve", "--data-dir", "is not readable and writable (EACCES)"],
+  ["redis-server", "--dir", "can't be used (access: EACCES)"],
+])("%s refuses another user's directory with instructions to fix it", (name, flag, problem) => {
   const directory = newDirectory();
   const user = isRoot ? 65_534 : process.getuid?.();
   let command = KVNODE_COMMAND;
@@ -101,13 +104,11 @@ test.if(canRefuse)("another user's directory is refused with instructions to fix
     chmodSync(dirname(copy), 0o755);
     command = ["setpriv", `--reuid=${user}`, "--clear-groups", copy];
   } else chmodSync(directory, 0o500);
-  const words = ["serve", "--port", String(freePort()), "--data-dir", directory];
+  const words = [name, "--port", String(freePort()), flag, directory];
   const refused = Bun.spawnSync([...command, ...words], { env: { HOME: "/" } });
   const output = refused.stderr.toString();
   expect(refused.exitCode).toBe(2);
   expect(output).toMatch(ONE_LINE);
-  expect(output).toContain(
-    `${directory} is not readable and writable (EACCES); kvnode runs as user ${user}`,
-  );
+  expect(output).toContain(`${directory} ${problem}; kvnode runs as user ${user}`);
   expect(output).toContain(`${isRoot ? `chown -R ${user}` : "chmod -R u+rwX"} ${directory}`);
 });

@@ -63,6 +63,8 @@ function sentenceFor(code: unknown, directory: string): string | undefined {
  */
 function neededBytesIn(data: string): number {
   const database = join(data, DATABASE_FILE);
-  const replayedBytes = walBytes(database) + ROW_SPACE * sizeOf(logPathsOf(database));
+  // The start may have failed because the directory is unreadable, which must remain its error.
+  const wal = attempt(() => walBytes(database)) ?? 0;
+  const replayedBytes = wal + ROW_SPACE * sizeOf(logPathsOf(database));
   return START_BYTES + replayedBytes + reserveFor(sizeOf([database]) + replayedBytes);
 }
