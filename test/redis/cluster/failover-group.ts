@@ -15,6 +15,11 @@ export const SETTINGS = {
   REPLICATION_TIMEOUT: "2s",
 };
 
+export function cutFrom({ env }: GroupNode) {
+  const cut = { cut: true, delayMs: 0 };
+  return { ...cut, port: Number(env.PORT), back: cut };
+}
+
 type Fleet = ReturnType<typeof redisNodes>;
 
 export class UsedGroup implements Disposable {

@@ -10,7 +10,7 @@ import { waitUntil } from "../../support/runner/wait-until.ts";
 import { dial, redisNodes } from "../nodes.ts";
 import { OK } from "../wire.ts";
 import type { Options } from "./failover-clients.ts";
-import { SETTINGS, UsedGroup } from "./failover-group.ts";
+import { cutFrom, SETTINGS, UsedGroup } from "./failover-group.ts";
 
 const fleet = redisNodes();
 const { nodes, directory } = fleet;
@@ -30,11 +30,6 @@ const WITH_TIMERS: Options = {
   },
   redisPy: { socket_timeout: 2 },
 };
-
-function cutFrom({ env }: GroupNode) {
-  const cut = { cut: true, delayMs: 0 };
-  return { ...cut, port: Number(env.PORT), back: cut };
-}
 
 async function finish(group: UsedGroup, fault: string): Promise<void> {
   await group.expectNoLoss();

@@ -1,5 +1,6 @@
 /** The values of REDIS_DISCOVERY: wrong ones, `none`, and those that differ within a group. */
 import { describe, expect, test } from "bun:test";
+import { Cluster } from "ioredis";
 import { refusalOf } from "../../support/processes/beside-files.ts";
 import { freePort, freePorts, HOST } from "../../support/processes/free-port.ts";
 import {
@@ -8,9 +9,11 @@ import {
   runKvnode,
 } from "../../support/processes/kvnode-process.ts";
 import { startLocalCluster } from "../../support/processes/local-cluster.ts";
+import { waitUntil } from "../../support/runner/wait-until.ts";
 import { commandOf, useReleases } from "../../upgrade/releases.ts";
 import { dial, portOf, redisNodes } from "../nodes.ts";
 import { bulk, OK } from "../wire.ts";
+import { cutFrom, SETTINGS } from "./failover-group.ts";
 import { AS_CLUSTER, untilListed } from "./shards.ts";
 
 const { nodes, directory } = redisNodes();
@@ -102,17 +105,38 @@ describe.if(hasRelease)(`beside ${WITHOUT},`, () => {
   });
 
   test("members with different values lose nothing, and status names them", async () => {
-    // An old leader: cluster clients learn of it from the one member that answers them.
     const group = await nodes.group((at) => {
       nodes.command = at === 0 ? commandOf(WITHOUT) : KVNODE_COMMAND;
       return { ...AS_CLUSTER, ...(at === 2 && { REDIS_DISCOVERY: "none" }) };
     });
     await nodes.upgraded(...group);
-    await untilListed([portOf(group[1])]);
     for (const node of group) await ask(node, "INCR count");
     for (const node of group) expect(await ask(node, "GET count")).toEqual([bulk("3")]);
     const { stderr } = await runKvnode(["status", "--node", group[1].url]);
     expect(stderr).toContain("REDIS_DISCOVERY: sentinel at node1; cluster at node2; none at node3");
     expect(stderr).not.toContain("no Redis port");
+  });
+
+  test("cluster clients are not sent to an old leader, which would keep them if cut off", async () => {
+    const [old, ...others] = await nodes.group((at) => {
+      nodes.command = at === 0 ? commandOf(WITHOUT) : KVNODE_COMMAND;
+      return { ...SETTINGS, ...AS_CLUSTER };
+    });
+    await nodes.upgraded(old, ...others);
+    expect(await nodes.leaderAmong([old, ...others])).toBe(old);
+    for (const node of others) {
+      const slotsOf = async () => (await ask(node, "CLUSTER SLOTS")).find((it) => it[0] === "*");
+      const slots = await waitUntil(slotsOf, { what: "an owner of the slots" });
+      expect(slots).not.toContain(`:${portOf(old)}\r\n`);
+    }
+    const client = new Cluster(others.map((node) => ({ host: HOST, port: portOf(node) })));
+    using _ = { [Symbol.dispose]: () => client.disconnect() };
+    await client.on("error", () => {}).set("key", "before");
+
+    old.setLinkRules(others.map(cutFrom));
+    for (const node of others) node.setLinkRules([cutFrom(old)]);
+    expect(await runKvnode(["promote", "--node", others[0].url])).toMatchObject({ code: 0 });
+    expect(await ask(others[0], "SET key after")).toEqual([OK]);
+    await waitUntil(async () => (await client.get("key")) === "after", { what: "the new value" });
   });
 });

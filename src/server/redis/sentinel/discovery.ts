@@ -73,7 +73,13 @@ export class Discovery {
       ...options,
       describe: () => {
         const { id, epoch, leads } = options.standing();
-        return { id, led: leads ? epoch : 0, endpoint: options.own, health: this.#health() };
+        return {
+          id,
+          led: leads ? epoch : 0,
+          endpoint: options.own,
+          health: this.#health(),
+          isCluster: this.mode === "cluster",
+        };
       },
       learned: (other) => this.#learned(other),
     });

@@ -28,6 +28,8 @@ export interface Description {
   /** Undefined unless it has a Redis port that this node's clients can use. */
   readonly endpoint: Endpoint | undefined;
   readonly health: Health;
+  /** Whether the node runs with REDIS_DISCOVERY=cluster. */
+  readonly isCluster: boolean;
 }
 
 export interface SurveysOptions {
@@ -106,7 +108,7 @@ export class Surveys {
    * would flap between reached and down.
    */
   #learn(fields: readonly string[], sender: "asks" | "answers"): void {
-    const description = decode(fields, this.#options.describe().endpoint);
+    const description = decode(fields, this.#options.describe());
     const earlier = this.#others.get(description.id)?.survey ?? this.#ended - 1;
     const survey = sender === "answers" ? this.#latest.number : earlier;
     this.#others.set(description.id, { ...description, survey });
@@ -114,20 +116,24 @@ export class Surveys {
   }
 }
 
-function encode({ id, led, endpoint, health }: Description): string[] {
+function encode({ id, led, endpoint, health, isCluster }: Description): string[] {
   const { host = "", port = "", isLocal = false } = endpoint ?? {};
-  return [String(led), host, port, isLocal ? "local" : "", health, id];
+  return [String(led), host, port, isLocal ? "local" : "", health, id, isCluster ? "cluster" : ""];
 }
 
-function decode(fields: readonly string[], own: Endpoint | undefined): Description {
-  const [led, host, port, local, health, id = ""] = fields;
+function decode(fields: readonly string[], own: Description): Description {
+  const [led, host, port, local, health, id = "", mode] = fields;
   const isLocal = local === "local";
-  const isUsable = host && port && (!isLocal || own?.isLocal);
+  const isCluster = mode === "cluster";
+  // A node in another mode would not send cluster clients away when it is cut off.
+  const suitsClients = isCluster || !own.isCluster;
+  const isUsable = host && port && (!isLocal || own.endpoint?.isLocal) && suitsClients;
   const endpoint = isUsable ? { host, port, isLocal } : undefined;
   return {
     id,
     led: Number(led),
     endpoint,
     health: HEALTHS.find((one) => one === health) ?? "failed",
+    isCluster,
   };
 }
