@@ -156,7 +156,7 @@ async function testWithLag(args) {
 }
 
 /**
- * Runs all upgrade tests at their full size. They mostly wait for timeouts and for nodes to start,
+ * Runs all upgrade tests at their full size. They often wait for timeouts and for nodes to start,
  * so their files run side by side, unlike those of `test:long`.
  *
  * @param {string[]} args for `bun test`

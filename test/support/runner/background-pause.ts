@@ -1,9 +1,9 @@
 /** Paces a client that keeps working while its test waits for something else. */
 import { availableParallelism, loadavg } from "node:os";
-import { LONG_SUITE } from "./tier.ts";
 
+const IS_PARALLEL = Number(process.env.TEST_WORKERS) > 1;
 /** About how much longer a test takes in a parallel run than alone. */
-const SLOWDOWN_MAX = LONG_SUITE ? 1 : 3;
+const SLOWDOWN_MAX = IS_PARALLEL ? 3 : 1;
 
 /**
  * Sleeps for `ms`, and for a multiple of that on a crowded machine. At a fixed rate, the client
