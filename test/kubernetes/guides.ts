@@ -94,9 +94,11 @@ export async function loseQuorum({ cluster, release }: Stage): Promise<void> {
   }
   await cluster.cordonAll();
   // Without a grace period, neither pod waits until the group can spare it.
-  // One command for both pods can hang: https://github.com/kubernetes/kubernetes/issues/135562.
+  // kubectl can hang if an object is replaced just as it begins to wait for that object:
+  // https://github.com/kubernetes/kubernetes/issues/135562.
   for (const pod of ["kvnode-0", "kvnode-1"]) {
-    await cluster.kubectl(["delete", `pvc/data-${pod}`, `pod/${pod}`, "--grace-period=1"]);
+    await cluster.kubectl(["delete", "pvc", `data-${pod}`, "--wait=false"]);
+    await cluster.kubectl(["delete", "pod", pod, "--grace-period=1"]);
   }
   await untilReady(release, [false, false, false]);
   const survivor = await cluster.get<Pod>("pod", "kvnode-2");

@@ -133,7 +133,8 @@ async function loseVolume({ cluster, release }: Stage): Promise<void> {
   const claim = `pvc/data-${leader}`;
   const volume = () => cluster.kubectl(["get", claim, "--output=jsonpath={.spec.volumeName}"]);
   const before = await volume();
-  await cluster.kubectl(["delete", claim, `pod/${leader}`]);
+  await cluster.kubectl(["delete", claim, "--wait=false"]);
+  await cluster.kubectl(["delete", "pod", leader]);
   await release.settle();
   assert.notEqual(await volume(), before, "the pod still has its volume");
 }
