@@ -117,7 +117,7 @@ describe.if(hasRelease)(`beside ${WITHOUT},`, () => {
     expect(stderr).not.toContain("no Redis port");
   });
 
-  test("cluster clients are not sent to an old leader, which would keep them if cut off", async () => {
+  test("cluster clients avoid an old leader, which would keep them when cut off", async () => {
     const [old, ...others] = await nodes.group((at) => {
       nodes.command = at === 0 ? commandOf(WITHOUT) : KVNODE_COMMAND;
       return { ...SETTINGS, ...AS_CLUSTER };
