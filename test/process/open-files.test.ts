@@ -9,6 +9,8 @@ import { has } from "../support/runner/needs.ts";
 const { nodes, directory } = redisNodes();
 const LIMITED = { TEST_OPEN_FILES: "256" };
 const CLIENTS = 300;
+/** SWEEP_INTERVAL_MS of src/server/http/connections.ts. */
+const SILENT_MS = 100;
 const hasPrlimit = has("prlimit");
 
 /** Opens connections that stall, and returns the metrics that the node serves meanwhile. */
@@ -17,9 +19,22 @@ async function flood(node: GroupNode, ports: readonly number[], stack: Disposabl
   const start = () => (node.url.startsWith("https") ? "\x16" : "GET /");
   const floods = await Promise.all(ports.map((port) => openSlowClients(port, CLIENTS, start)));
   for (const one of floods) stack.defer(one.close);
+  expect((await get(`${node.url}/health`)).status).toBe(200);
+  return (await get(`${node.url}/metrics`)).text();
+}
+
+/**
+ * A flooded node closes a connection that has sent no request for SILENT_MS. On a busy machine, a
+ * TLS handshake can take that long. Only such a connection is opened again.
+ */
+async function get(url: string): Promise<Response> {
   const options = { keepalive: false, tls: { ca: nodes.credentials.authority.cert } };
-  expect((await fetch(`${node.url}/health`, options)).status).toBe(200);
-  return (await fetch(`${node.url}/metrics`, options)).text();
+  const startMs = performance.now();
+  return await fetch(url, options).catch((error) => {
+    const mayBeSilent = url.startsWith("https") && performance.now() - startMs >= SILENT_MS;
+    if (error.code !== "ECONNRESET" || !mayBeSilent) throw error;
+    return get(url);
+  });
 }
 
 test.if(hasPrlimit)("surplus Redis clients are refused, and leave room for HTTP", async () => {
