@@ -35,6 +35,7 @@ export const LEVELS: Readonly<Record<Version, number>> = {
   "0.8": 6,
   "0.9": 7,
   "1.0.0-rc.1": 7,
+  "1.0.0-rc.2": 7,
 };
 
 const BUILD_MS = 300_000;
