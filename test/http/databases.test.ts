@@ -60,7 +60,7 @@ describe.each(["group", "cluster"] as const)("in a %s", (kind) => {
   });
   afterAll(() => store.stop());
 
-  test("a backup declares format 1 until another database has keys", async () => {
+  test("backups, restores and checks see the keys of other databases", async () => {
     const linesOf = async (query = "") => {
       const { text } = await ask(`GET /backup${query}`);
       const check = new BackupCheck("It");
@@ -71,7 +71,6 @@ describe.each(["group", "cluster"] as const)("in a %s", (kind) => {
         .split("\n")
         .map((line) => JSON.parse(line));
     };
-    expect((await linesOf())[0].format).toBe(1);
     expect((await ask("POST /restore")).status).toBe(200);
     const keys = [..."abcdefghijkl"];
     for (const key of keys) await put(15, key);
@@ -81,9 +80,6 @@ describe.each(["group", "cluster"] as const)("in a %s", (kind) => {
       const lines = await linesOf(query);
       const saved = lines.filter(({ db, value }) => db === 15 && value === 15);
       expect(saved.map(({ key }) => key).sort()).toEqual(keys);
-      expect(lines[0].format).toBe(2);
-      // This is what makes an earlier release refuse it, whatever its first line says.
-      expect(lines.at(-1).entries).not.toBe(lines.length - 2);
     }
     expect((await ask("GET /digest")).body.otherDatabases).toEqual([15]);
     // What `kvnode check` would report about a node that has nothing.

@@ -81,7 +81,10 @@ describe("a backup", () => {
     const cases = [
       [whole.slice(0, -20), "is truncated"],
       [whole.replace('"x"', '"y"'), "was changed or damaged"],
-      [whole.replace('"format":1', `"format":${BACKUP_FORMAT + 1}`), "was made by a newer kvnode"],
+      [
+        whole.replace(`"format":${BACKUP_FORMAT}`, `"format":${BACKUP_FORMAT + 1}`),
+        "was made by a newer kvnode",
+      ],
       ["key,value\na,1\n", "is not a kvnode backup"],
     ];
     for (const [content = "", expectedMessage] of cases) {

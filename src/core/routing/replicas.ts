@@ -1,16 +1,9 @@
 /** Totals and scans over all of a node's replicas. */
 
-import {
-  BACKUP_FORMAT,
-  COLLECTIONS_BACKUP_FORMAT,
-  FIELD_TTLS_BACKUP_FORMAT,
-  FIRST_BACKUP_FORMAT,
-} from "../contracts/api/backup.ts";
 import type { KeysDigest, ListPage, NodeCounters } from "../contracts/interfaces/service.ts";
 import type { ReadEntry } from "../entries/formats/reading.ts";
 import { Digest, type DigestFollower } from "../entries/indexes/digest.ts";
 import { ALL_DATABASES } from "../entries/keys/databases.ts";
-import { LIBRARY_PREFIX } from "../entries/keys/internal-keys.ts";
 import type { Replica } from "../entries/replica.ts";
 import type { Group } from "../replication/group/group.ts";
 import type { Node } from "../replication/node/node.ts";
@@ -28,18 +21,6 @@ export function countersOf(node: Node): NodeCounters {
     pendingBytes: sumOver(node, ({ counters }) => counters.pendingBytes),
     pendingLosses: sumOver(node, ({ counters }) => counters.pendingLosses),
   };
-}
-
-/** The oldest backup format that can hold the data of this node's replicas. */
-export function backupFormatOf({ groups }: Pick<Node, "groups">): number {
-  const isPlain = (group: Group) =>
-    group.replica.collections.keys === 0 &&
-    ALL_DATABASES.every(
-      (database) => database === 0 || group.reads.databaseStats(database).keys === 0,
-    );
-  if (groups.get(0)?.replica.ranks(LIBRARY_PREFIX).size) return BACKUP_FORMAT;
-  if (groups.values().some((one) => one.replica.hasExpiringFields)) return FIELD_TTLS_BACKUP_FORMAT;
-  return groups.values().every(isPlain) ? FIRST_BACKUP_FORMAT : COLLECTIONS_BACKUP_FORMAT;
 }
 
 /**

@@ -39,7 +39,7 @@ import { RoutedWaits } from "./blocking/routed-waits.ts";
 import { deleteBatch } from "./prefixes/delete-batch.ts";
 import { deletePrefix } from "./prefixes/delete-prefix.ts";
 import { behind, manyPartitions, PAUSED } from "./refusals.ts";
-import { backupFormatOf, sumOver, walkEntries } from "./replicas.ts";
+import { sumOver, walkEntries } from "./replicas.ts";
 import { type LeaderCall, RoutedRequest } from "./routed-request.ts";
 import type { Router } from "./router.ts";
 import { SharedWrites } from "./shared-writes.ts";
@@ -231,10 +231,6 @@ export class Service {
 
   isCoveredByLeader(): boolean {
     return this.#node.group.reads.isCoveredByLeader;
-  }
-
-  backupFormat(): number {
-    return backupFormatOf(this.#node);
   }
 
   backupLines(): number {

@@ -2,13 +2,11 @@
 
 import { poll } from "#base/clock.ts";
 import { KvError } from "#base/errors.ts";
-import { FIRST_BACKUP_FORMAT } from "../contracts/api/backup.ts";
 import type { Held, HoldCall } from "../contracts/api/hold.ts";
 import type { PartitionGeneration } from "../contracts/api/status.ts";
 import { generationOf } from "../entries/formats/epoch.ts";
 import type { GroupLeader } from "../replication/leader/group-leader.ts";
 import type { Node } from "../replication/node/node.ts";
-import { backupFormatOf } from "../routing/replicas.ts";
 import type { WriteGate } from "./write-gate.ts";
 
 const POLL_INTERVAL_MS = 1;
@@ -33,8 +31,7 @@ export async function holdHere(node: Node, gate: WriteGate, { id, does }: HoldCa
   const confirmed = await Promise.all(led.map(isConfirmed));
   const held = gate.release(id);
   const partitions = led.filter((_, index) => confirmed[index]).map(generationFor);
-  const format = backupFormatOf(node);
-  return { held, partitions, ...(format > FIRST_BACKUP_FORMAT && { format }) };
+  return { held, partitions };
 }
 
 type Led = { readonly partition: number; readonly leader: GroupLeader };

@@ -1,7 +1,6 @@
 /** A worker's listings, usage, watches and backups, which span partitions. */
 
 import { refusal } from "#base/errors.ts";
-import { maxOf } from "#base/structures/arrays.ts";
 import type { Held, HoldCall } from "../contracts/api/hold.ts";
 import type { ForwardPort } from "../contracts/interfaces/forward-port.ts";
 import type { UsageOptions } from "../contracts/requests/prefixes.ts";
@@ -16,7 +15,6 @@ import { EVERY_DATABASE } from "../entries/keys/internal-keys.ts";
 import type { ListOptions } from "../entries/replica.ts";
 import { cutOffError } from "../replication/group/contact.ts";
 import { measureUsage } from "../routing/prefixes/usage.ts";
-import { backupFormatOf } from "../routing/replicas.ts";
 import type { Router } from "../routing/router.ts";
 import type { Ranges } from "../routing/service.ts";
 import { holdHere } from "./hold-here.ts";
@@ -94,20 +92,12 @@ export function clusterRanges(parts: RangeParts, own: Ranges) {
     const primaries = () => new Set(partitions.flatMap((each) => primaryOf(each) ?? []));
     moments += 1;
     const id = `${nodeId} ${moments} ${clock.nowMs()}`;
-    const others = [...primaries()].filter((each) => each !== address).sort();
-    // Ask each primary which backup format its data needs, by releasing a hold that does not exist.
-    // That has no other effect.
-    const held = await Promise.all(others.map((to) => ask(to, { id, does: "release" })));
-    const format = maxOf(
-      held.map((one) => one?.format ?? 0),
-      backupFormatOf(node),
-    );
     const watch = watchAt({ prefix: EVERY_DATABASE, after: undefined }, partitions, (partition) => {
       const primary = primaryOf(partition);
       return primary === undefined ? [] : [primary];
     });
     const options = { clock, partitions: partitions.length, id, watch, primaries, ask };
-    return { watch: new ClusterSnapshot(options), format, onProgress: watch.onProgress };
+    return { watch: new ClusterSnapshot(options), onProgress: watch.onProgress };
   }
 
   async function ask(to: string, call: HoldCall): Promise<Held | undefined> {

@@ -134,7 +134,6 @@ test("TTLs survive a restore into a cluster and back, also with level=local", as
   await run(worker, ["check", "--wait", "1m"]);
   for (const query of ["", "?level=local"]) {
     const backup = await (await nodes.open(worker, `GET /backup${query}`)).text();
-    expect(backup).toStartWith('{"kvnode":"backup","format":3,');
     await group.flushall();
     await run(leader, ["restore", "-"], backup);
     expect(await stateOf(group)).toEqual(expected);

@@ -79,22 +79,6 @@ afterAll(() => {
   for (const client of clients) client.disconnect();
 });
 
-test("a backup has format 2 only if the store has collections", async () => {
-  const formatAt = async (node: GroupNode, query = "") =>
-    JSON.parse((await (await nodes.open(node, `GET /backup${query}`)).text()).split("\n")[0]!)
-      .format;
-  const redis = await emptied(worker);
-  await redis.set("a", "1");
-  expect([await formatAt(worker), await formatAt(worker, "?level=local")]).toEqual([1, 1]);
-  // Some of these are in a partition that the worker does not hold.
-  for (const key of times(6, (at) => `k${at}`)) {
-    await redis.sadd(key, "1");
-    expect(await formatAt(worker)).toBe(2);
-    await waitUntil(async () => (await formatAt(worker, "?level=local")) === 2, { what: key });
-    await redis.del(key);
-  }
-});
-
 test("all types survive a restore into a cluster and back, also with level=local", async () => {
   const [original, cluster] = [await emptied(leader), await emptied(worker)];
   await fill(original);

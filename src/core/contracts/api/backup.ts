@@ -1,7 +1,7 @@
 /**
  * The backup format, which nodes write and `kvnode restore` reads. Each line is a JSON object.
  *
- *   {"kvnode":"backup","format":1,"made":"2026-01-31T12:00:00.000Z"}
+ *   {"kvnode":"backup","format":4,"made":"2026-01-31T12:00:00.000Z"}
  *   {"key":"a","value":1}             an entry; raw bytes use "base64" instead of "value"
  *   {"key":"b","value":2,"ends":9000} expires 9,000 ms after the backup started
  *   {"key":"a"}                       deleted during the backup
@@ -23,30 +23,14 @@
  * value, it sends spaces: after `{"in":`, or at the end of another line that is not a reset.
  *
  * If the backup was read from a leader, each "ends" is preceded by "unixMs", the same expiry as a
- * Unix time, as PEXPIRETIME shows it. Only an export to an RDB file uses that field, and earlier
- * releases ignore it.
+ * Unix time, as PEXPIRETIME shows it. Only an export to an RDB file uses that field.
  *
  * Members come in any order, before or after their key, and list elements have a "position".
  * Members of an ID that no key has at the end are ignored.
  *
- * Format 2 adds the lines with "db" or "in". A store that has only strings in database 0 when the
- * backup starts declares format 1, which earlier releases read. If such a line follows after all,
- * those releases still refuse the backup before they write anything, because the `entries` count in
- * the last line does not match. Every later kind of line has its own count too, so that older
- * releases refuse it: 0.3 refuses binary keys (`binary`) and consumer groups (`groups`), 0.4 lines
- * with "replaces" (`replaced`), 0.5 fields that expire (`expiring`), and 0.6 function libraries
- * (`libraries`). A store declares format 3 if it has fields that expire when the backup starts, and
- * format 4 if it has libraries.
+ * The formats 1 to 3 have only some of these kinds of line, so one reader serves all four.
  */
 export const BACKUP_FORMAT = 4;
-
-/** The format of a backup that has only strings, all in database 0. */
-export const FIRST_BACKUP_FORMAT = 1;
-export const COLLECTIONS_BACKUP_FORMAT = 2;
-export const FIELD_TTLS_BACKUP_FORMAT = 3;
-
-/** The response header that gives the backup's format, so that a HEAD request can learn it too. */
-export const FORMAT_HEADER = "x-kvnode-backup-format";
 
 /** The response header that marks a backup as `partial`, also for a HEAD request. */
 export const PARTIAL_HEADER = "x-kvnode-backup-partial";
@@ -55,11 +39,9 @@ export const PARTIAL_HEADER = "x-kvnode-backup-partial";
 export const RESET = '{"reset":true}';
 
 export function isEntryLine(line: string): boolean {
-  return line.startsWith('{"key":') || line.startsWith('{"db":') || isBinaryKeyLine(line);
-}
-
-export function isBinaryKeyLine(line: string): boolean {
-  return line.startsWith('{"keyBase64":');
+  return (
+    line.startsWith('{"key":') || line.startsWith('{"db":') || line.startsWith('{"keyBase64":')
+  );
 }
 
 export function isMemberLine(line: string): boolean {
@@ -70,17 +52,8 @@ export function isLibraryLine(line: string): boolean {
   return line.startsWith('{"library":');
 }
 
-export function isGroupLine(line: string): boolean {
-  return /^\{"in":"(?:[^"\\]|\\.)*","member":\{"group":/.test(line);
-}
-
 export function isReplacingLine(line: string): boolean {
   return line.endsWith('"}') && /^\{"in":"(?:[^"\\]|\\.)*","replaces":/.test(line);
-}
-
-/** Whether the line is a member with an expiry time. No other member line ends with a number. */
-export function isExpiringLine(line: string): boolean {
-  return isMemberLine(line) && !line.endsWith("}}") && !line.endsWith('"}');
 }
 
 export interface BackupHead {
@@ -97,22 +70,14 @@ export interface BackupHead {
 export interface BackupEnd {
   /** The moment that the backup represents, in ms after its start. */
   readonly moment: number;
-  /** The number of lines between the first line and the last, except lines with "db" or "in". */
+  /** The number of resets, and of lines that start with "key". */
   readonly entries: number;
-  /** The number of lines that start with "db". Absent if there are none. */
+  /** The number of lines that start with "db" or "keyBase64". Like the next three, absent if 0. */
   readonly others?: number;
-  /** The number of lines that start with "keyBase64". Absent if there are none. */
-  readonly binary?: number;
-  /**
-   * The number of lines that start with "in", except those that the next three fields count.
-   * `groups` counts the records of streams' consumer groups.
-   */
+  /** The number of lines that start with "in", except those that `replaced` counts. */
   readonly members?: number;
-  readonly groups?: number;
   /** The number of lines with "replaces". */
   readonly replaced?: number;
-  /** The number of member lines with an expiry time ("ends"). */
-  readonly expiring?: number;
   readonly libraries?: number;
   /** How many of the lines that `entries` counts are resets. */
   readonly resets: number;

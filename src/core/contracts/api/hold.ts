@@ -3,7 +3,7 @@
  * The requester pauses (*holds*) the writes of every primary, reads, and then releases the
  * primaries. If it fails to release them, writes resume after a timeout.
  */
-import { choice, flag, list, object, rare, type TypeOf, text, whole } from "../schema.ts";
+import { choice, flag, list, object, type TypeOf, text } from "../schema.ts";
 import { GENERATION } from "./status.ts";
 
 /** The longest pause of writes. They resume automatically after this time. */
@@ -18,6 +18,5 @@ export type HoldCall = TypeOf<typeof HOLD_CALL>;
 export const HELD = object({
   held: flag(false, "For a release: no write started during the hold, and it led all that time."),
   partitions: list(object(GENERATION), "Those it leads. For a release, others have confirmed it."),
-  format: rare(whole(2, "For a release: the backup format that its data needs, if not 1.")),
 });
 export type Held = TypeOf<typeof HELD>;

@@ -250,8 +250,6 @@ export interface KvService {
    * Whether `databaseStats` still counts keys that a large flush has hidden but not yet deleted.
    */
   countsHiddenKeys(database: number): boolean;
-  /** Returns the backup format that the data in this node's replicas needs. */
-  backupFormat(): number;
   /**
    * Returns the number of keys and collection members, which is about the number of lines in a
    * backup. A worker estimates the cluster's total from its own replicas.

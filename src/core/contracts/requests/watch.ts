@@ -59,8 +59,6 @@ export interface Watch<Event = WatchEvent> {
 /** The watch that a backup is made from. */
 export interface SnapshotStream {
   readonly watch: Watch;
-  /** The backup format that the data needed at the start. */
-  readonly format: number;
   /** Registers a listener that is called whenever data that the watch is waiting for arrives. */
   readonly onProgress?: (listener: () => void) => void;
 }

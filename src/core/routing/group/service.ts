@@ -16,7 +16,7 @@ import { listPage } from "../list-page.ts";
 import { measureUsage } from "../prefixes/usage.ts";
 import { usagePage } from "../prefixes/usage-page.ts";
 import { type PullMap, pull } from "../pull.ts";
-import { backupFormatOf, walkKeys } from "../replicas.ts";
+import { walkKeys } from "../replicas.ts";
 import { type LeaderCall, RoutedRequest } from "../routed-request.ts";
 import { Router } from "../router.ts";
 import { type Ranges, Service } from "../service.ts";
@@ -128,8 +128,7 @@ function groupRanges({ group, clock }: Node, topology: GroupTopology): Ranges {
       // Confirm the leadership with a read. A leader that was deposed without noticing would lack
       // the writes acknowledged since.
       await topology.leader().engine.read("");
-      const format = backupFormatOf({ groups: new Map([[ONLY, group]]) });
-      return { watch: watch({ prefix: EVERY_DATABASE, after: undefined }), format };
+      return { watch: watch({ prefix: EVERY_DATABASE, after: undefined }) };
     },
   };
 }

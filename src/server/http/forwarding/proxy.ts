@@ -4,7 +4,7 @@ import { KvError, refusal } from "#base/errors.ts";
 import { DialBackoff, tlsFor } from "#base/net/dial.ts";
 import { relay } from "#base/net/http-relay.ts";
 import { systemClock } from "#base/scheduling/system-clock.ts";
-import { FORMAT_HEADER, PARTIAL_HEADER } from "#core/contracts/api/backup.ts";
+import { PARTIAL_HEADER } from "#core/contracts/api/backup.ts";
 import { CLUSTER_HEADER } from "#core/contracts/interfaces/forward-port.ts";
 import { holding, NO_STORE, READS } from "../response/answers.ts";
 
@@ -20,14 +20,7 @@ const REQUEST_HEADERS = [
   // The target checks the client's token. A proxied request gets none of this node's privileges.
   "authorization",
 ];
-const ANSWER_HEADERS = [
-  "content-type",
-  "etag",
-  "allow",
-  "cache-control",
-  FORMAT_HEADER,
-  PARTIAL_HEADER,
-];
+const ANSWER_HEADERS = ["content-type", "etag", "allow", "cache-control", PARTIAL_HEADER];
 
 /** Wait longer than the target's quorum timeout, so that it can report its own error. */
 const MARGIN_MS = 1_000;

@@ -55,11 +55,6 @@ function endsField(endsMs: number): string {
 }
 
 /**
- * The backup remembers up to this many parts (chunks of a list or stream) that it has written.
- * Beyond that, it assumes that it has already written every part that changes while it runs.
- */
-const PARTS_KNOWN_MAX = 50_000;
-/**
  * The name of the part for the elements that a list or stream keeps in its metadata. No chunk has
  * this name.
  */
@@ -74,11 +69,6 @@ interface Part {
 }
 
 export class MemberLines {
-  /**
-   * The parts that have been written. Only a change to one of them needs a `replaces` line, which
-   * release 0.4 can't read.
-   */
-  readonly #parts = new Set<string>();
   /** The time since the backup started. */
   readonly #sinceMs: () => number;
 
@@ -129,13 +119,7 @@ export class MemberLines {
   #ofPart({ head, type, part, isInitial }: Part, packed: string): string[] {
     const start = `${head},"part":"${part}"`;
     const lines = new PackedMembers(packed).all().map((member) => this.#line(start, type, member));
-    const parts = this.#parts;
-    const isFull = parts.size === PARTS_KNOWN_MAX;
-    if (!isInitial && (isFull || parts.has(head + part))) {
-      return [`${head},"replaces":"${part}"}`, ...lines];
-    }
-    if (lines.length > 0 && !isFull) parts.add(head + part);
-    return lines;
+    return isInitial ? lines : [`${head},"replaces":"${part}"}`, ...lines];
   }
 }
 

@@ -5,9 +5,7 @@
 
 import { KvError, refusal } from "#base/errors.ts";
 import { linesOf } from "#base/net/lines.ts";
-import { maxOf } from "#base/structures/arrays.ts";
 import {
-  FORMAT_HEADER,
   isEntryLine,
   isLibraryLine,
   isMemberLine,
@@ -38,8 +36,9 @@ export interface Source extends Omit<SnapshotStream, "watch"> {
 type Pages = Iterable<SourceEvent> | AsyncIterable<SourceEvent>;
 
 /** One replica's share of a backup. */
-interface Copy extends Required<Pick<Source, "format" | "isPartial">> {
+interface Copy {
   readonly pages: Pages;
+  readonly isPartial: boolean;
 }
 
 export interface LocalBackupOptions {
@@ -67,7 +66,6 @@ export async function localBackup(options: LocalBackupOptions): Promise<Source> 
 function sourceOf(copies: readonly Copy[]): Source {
   return {
     watch: watchOf(copies.map(({ pages }) => pages)),
-    format: maxOf(copies.map(({ format }) => format)),
     isPartial: copies.some(({ isPartial }) => isPartial),
   };
 }
@@ -76,7 +74,7 @@ function copyHere(service: KvService, partition: number | undefined): Copy | und
   const rescue = service.rescue(partition);
   if (rescue === undefined) return undefined;
   const { entries, isPartial } = rescue;
-  return { pages: pagesOf(entries, partition), format: service.backupFormat(), isPartial };
+  return { pages: pagesOf(entries, partition), isPartial };
 }
 
 /**
@@ -106,8 +104,7 @@ async function findReplicas(
       if (answer === undefined) unreachable.add(address);
       const isPartial = answer?.headers.has(PARTIAL_HEADER) === true;
       if (!answer?.ok || (isPartial && best !== undefined)) continue;
-      const format = Math.max(service.backupFormat(), Number(answer.headers.get(FORMAT_HEADER)));
-      best = { pages: remotePages(() => ask("GET", address, partition)), format, isPartial };
+      best = { pages: remotePages(() => ask("GET", address, partition)), isPartial };
     }
     if (best === undefined) throw noReplica(partition);
     return best;

@@ -1,8 +1,8 @@
 /**
  * Sends the text of a backup, with its checksum and with keep-alives.
  *
- * Earlier releases count all lines and recognize each by its first bytes, so the only keep-alive
- * that they ignore is a space within a line. The end of the last line is therefore held back until
+ * A restore counts all lines and recognizes each by its first bytes, so the only keep-alive that
+ * it ignores is a space within a line. The end of the last line is therefore held back until
  * more text follows.
  */
 
@@ -74,10 +74,7 @@ export class BackupOutput {
   }
 }
 
-/**
- * Returns the last offset in these lines at which a keep-alive space can be inserted, so that every
- * release can still restore the backup.
- */
+/** Returns the last offset in these lines at which a restore ignores a keep-alive space. */
 function lastGapIn(lines: string): number | undefined {
   for (let end = lines.length - 1; end > 0; ) {
     const start = lines.lastIndexOf("\n", end - 1) + 1;

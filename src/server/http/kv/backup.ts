@@ -2,16 +2,12 @@
  * `GET /backup` streams a point-in-time backup. `POST /restore` checks that a restore is allowed.
  */
 
-import { isBinaryKey } from "#base/encoding/binary-keys.ts";
 import { refusal } from "#base/errors.ts";
 import type { TimeSlice } from "#base/scheduling/time-slice.ts";
 import {
+  BACKUP_FORMAT,
   type BackupEnd,
   type BackupHead,
-  FORMAT_HEADER,
-  isBinaryKeyLine,
-  isExpiringLine,
-  isGroupLine,
   isLibraryLine,
   isMemberLine,
   isReplacingLine,
@@ -24,7 +20,6 @@ import { choice, flag } from "#core/contracts/schema.ts";
 import { RECORDS } from "#core/entries/collections/group-records.ts";
 import { isGroupRecord, isMemberKey, shortNameIn } from "#core/entries/collections/member-entry.ts";
 import type { ReadEntry } from "#core/entries/formats/reading.ts";
-import { clientKey, databaseOf } from "#core/entries/keys/databases.ts";
 import { isLibraryKey } from "#core/entries/keys/internal-keys.ts";
 import { PAGE_BUDGET, PAGE_BUDGET_MAX } from "#core/entries/version-scan.ts";
 import { clientGone } from "../connections.ts";
@@ -62,8 +57,6 @@ const CHUNK_UNITS = 64 * 1024;
  */
 const BACKUP_BYTES = 6 * 1024 * 1024;
 
-const NO_LINES = { entries: 0, others: 0, binary: 0, members: 0, groups: 0, replaced: 0 };
-
 export function backup(parts: HttpParts) {
   const { service, connections, responses, forwardTimeoutMs } = parts;
   const proxy = createProxy(forwardTimeoutMs);
@@ -71,8 +64,8 @@ export function backup(parts: HttpParts) {
   const backups = new ResponseMemory(parts.budgets.backups, parts);
 
   function respond(request: Request, source: Source, stale: boolean): Response {
-    const { watch: moment, format, isPartial: partial } = source;
-    const headers = new Headers({ ...LINES_HEADERS, [FORMAT_HEADER]: String(format) });
+    const { watch: moment, isPartial: partial } = source;
+    const headers = new Headers(LINES_HEADERS);
     if (partial) headers.set(PARTIAL_HEADER, "true");
     if (request.method === "HEAD" || request.signal.aborted) {
       moment.close();
@@ -85,8 +78,8 @@ export function backup(parts: HttpParts) {
     const isRescue = stale && !service.readiness().ready;
     const slice = isRescue ? parts.scheduler.slice(clientGone(request)) : undefined;
     const text = new BackupText(source, parts, slice);
-    const head = { format, ...(stale && { stale }), ...(partial && { partial }) };
-    return new Response(text.stream(head), { headers });
+    const caveats = { ...(stale && { stale }), ...(partial && { partial }) };
+    return new Response(text.stream(caveats), { headers });
   }
 
   /**
@@ -166,7 +159,7 @@ class BackupText {
   readonly #parts: HttpParts;
   /** Set if the backup runs without pauses, instead of as throttled background work. */
   readonly #slice: TimeSlice | undefined;
-  readonly #counts = { ...NO_LINES, expiring: 0, libraries: 0 };
+  readonly #counts = { entries: 0, others: 0, members: 0, replaced: 0, libraries: 0 };
   #resets = 0;
   /** How much more text the current step must produce before the backup yields. */
   #stepUnitsLeft = 0;
@@ -181,9 +174,9 @@ class BackupText {
   }
 
   /** Returns the backup's body. It aborts without its last line if the node can't continue. */
-  stream({ format, ...caveats }: Omit<BackupHead, "kvnode" | "made">): ReadableStream<Uint8Array> {
+  stream(caveats: Pick<BackupHead, "stale" | "partial">): ReadableStream<Uint8Array> {
     const made = new Date().toISOString();
-    const head: BackupHead = { kvnode: "backup", format, made, ...caveats };
+    const head: BackupHead = { kvnode: "backup", format: BACKUP_FORMAT, made, ...caveats };
     return new ReadableStream<Uint8Array>({
       start: (controller) => this.#output.start(controller, head),
       pull: async () => {
@@ -256,12 +249,6 @@ class BackupText {
       const isNeeded = !partition && (value !== undefined || this.#counts.libraries > 0);
       return isNeeded ? this.#counted(libraryLine(entry)) : "";
     }
-    // Skip the tombstone of a binary key, or of a key outside database 0, if the backup has no such
-    // key yet. It would delete nothing, and earlier releases could not read its line.
-    const isFirstOfKind = isBinaryKey(clientKey(key))
-      ? this.#counts.binary === 0
-      : databaseOf(key) > 0 && this.#counts.others === 0;
-    if (value === undefined && isFirstOfKind) return "";
     const members = this.#memberLines.ofKey(entry, partition);
     return this.#ofOneEntry([...members, keyLine(entry, partition, this.#sinceMs())]);
   }
@@ -274,11 +261,8 @@ class BackupText {
 
   #counted(line: string): string {
     if (line.startsWith('{"key":')) this.#counts.entries += 1;
-    else if (isGroupLine(line)) this.#counts.groups += 1;
     else if (isReplacingLine(line)) this.#counts.replaced += 1;
-    else if (isExpiringLine(line)) this.#counts.expiring += 1;
     else if (isMemberLine(line)) this.#counts.members += 1;
-    else if (isBinaryKeyLine(line)) this.#counts.binary += 1;
     else if (isLibraryLine(line)) this.#counts.libraries += 1;
     else this.#counts.others += 1;
     return `${line}\n`;
@@ -325,7 +309,7 @@ const BACKUP_DOC: RouteDoc = {
   answer: {
     description: "The backup.",
     contentType: "application/x-ndjson",
-    example: '{"kvnode":"backup","format":1,"made":"2026-01-31T12:00:00.000Z"}\n',
+    example: '{"kvnode":"backup","format":4,"made":"2026-01-31T12:00:00.000Z"}\n',
   },
   errors: ["not_leader", "recovering", "storage_failed"],
 };

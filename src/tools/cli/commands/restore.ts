@@ -101,20 +101,9 @@ async function refuseUnlessEmpty(client: NodeClient): Promise<void> {
   if (!reply.ok) throw errorOfReply(reply);
 }
 
-/**
- * Creates a hash field with a TTL and deletes it in the same batch. An older store that can't hold
- * such fields refuses this probe, so the restore fails while the store is still empty.
- */
-const FIELD_TTL_PROBE: BulkOperation = {
-  key: "k",
-  text: '{"load":"k","type":"hash","members":[{"field":"","value":"","ttl":"1s"}]},{"delete":"k"}',
-  continues: true,
-};
-
 /** Resolves with the number of entries written. */
 async function writeAll(client: NodeClient, source: BackupSource, end: BackupEnd): Promise<number> {
   const writer = await BulkWriter.at(client, { distinct: false, isSnapshot: true });
-  if (end.expiring) await writer.writeAlone(FIELD_TTL_PROBE);
   try {
     for await (const operation of operationsIn(source, end)) await writer.add(operation);
     await writer.end();
@@ -135,10 +124,8 @@ async function writeAll(client: NodeClient, source: BackupSource, end: BackupEnd
 async function* operationsIn(source: BackupSource, end: BackupEnd): AsyncGenerator<BulkOperation> {
   const collections = new BackupCollections(end.moment);
   // Skip the planning pass if the backup can't contain collections. Every collection has a line
-  // that starts with "db" or "keyBase64", and the trailer counts those lines in `others` and
-  // `binary`.
-  if (end.others ?? end.binary)
-    await collections.plan(linesIn(source, end, "Finding the collections"));
+  // that starts with "db" or "keyBase64", and the trailer counts those lines in `others`.
+  if (end.others) await collections.plan(linesIn(source, end, "Finding the collections"));
   for await (const numbered of linesIn(source, end, "Restoring")) {
     const [line] = numbered;
     if (isMemberLine(line)) {

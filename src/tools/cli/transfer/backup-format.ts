@@ -133,6 +133,13 @@ export function* membersAt(momentMs: number, all: Iterable<EndingMember>): Gener
   }
 }
 
+/** Up to 1.0.0-rc.2, backups count some kinds of line apart from `others` and `members`. */
+interface StoredEnd extends BackupEnd {
+  readonly binary?: number;
+  readonly groups?: number;
+  readonly expiring?: number;
+}
+
 const LINE_FEED = 0x0a;
 /** The third byte of a library's line. Testing it first saves decoding all other lines. */
 const LIBRARY_INITIAL = "l".charCodeAt(0);
@@ -206,7 +213,7 @@ export class BackupCheck {
   end(): BackupEnd {
     if (this.#last.length === 0) throw this.#wrong("is empty: check the command that produced it");
     this.head ??= this.#readHead(this.#last);
-    const end = parseObject(this.#last.toString("utf8")) as Partial<BackupEnd> | undefined;
+    const end = parseObject(this.#last.toString("utf8")) as Partial<StoredEnd> | undefined;
     if (end?.sha256 === undefined || this.#last.at(-1) !== LINE_FEED) {
       throw this.#wrong("is truncated: use a complete copy or another backup");
     }
@@ -220,7 +227,7 @@ export class BackupCheck {
     if (!fits || end.sha256 !== this.#checksum.copy().digest("hex")) {
       throw this.#wrong("was changed or damaged after it was made: use another copy or backup");
     }
-    return { ...end, entries, ...(members > 0 && { members }) } as BackupEnd;
+    return { ...end, entries, others, ...(members > 0 && { members }) } as BackupEnd;
   }
 
   #readHead(bytes: Buffer): BackupHead {

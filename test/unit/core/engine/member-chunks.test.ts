@@ -119,7 +119,7 @@ test.each([
   await onStream((stream) => expect(stream.firstId?.ms).toBe(`${removed + 1}`));
 });
 
-test("a backup of over 50,000 parts replaces only those that change during it", async () => {
+test("a backup replaces only the parts that change during it", async () => {
   const leader = new ViewLeader();
   const onList = (work: (list: List) => void) =>
     leader.run("l", (view) => work(new List(view, "l")));
@@ -127,13 +127,6 @@ test("a backup of over 50,000 parts replaces only those that change during it", 
   await onList((list) => list.take("first", 130));
   const { replica, epoch } = leader;
   const lines = new MemberLines(() => 0);
-  const stream = { key: "s", type: "stream", epoch, sequence: 1 } as const;
-  await leader.run("s", (view) => {
-    new Stream(view, "s").append({ id: { ms: "1", sequence: "0" }, fields: ["f", "v"] });
-  });
-  for (let partition = 1; partition <= 50_000; partition++) {
-    lines.ofKey({ ...stream, value: replica.get("s")?.value }, partition);
-  }
   const replaced = (entries: readonly ReadEntry[]) =>
     entries
       .flatMap((entry) => lines[isMemberKey(entry.key) ? "ofEntry" : "ofKey"](entry, 0))
