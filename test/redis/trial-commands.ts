@@ -1,26 +1,13 @@
-/**
- * Preloaded into a node, this adds commands that use keys which they do not declare, and commands
- * that need a feature level.
- */
-import { FEATURE_LEVEL_MAX, FEATURE_LEVEL_MIN } from "#core/contracts/protocol/protocol.ts";
+/** Preloaded into a node, this adds commands that use keys which they do not declare. */
 import type { View } from "#core/engine/view.ts";
 import { CATALOG } from "#server/redis/commands/table/catalog.ts";
 import { toKey } from "#server/redis/commands/toolkit/arguments.ts";
 import { reach } from "#server/redis/commands/toolkit/reach.ts";
-import {
-  atNode,
-  inGroup,
-  reads,
-  valueOrNil,
-  writes,
-} from "#server/redis/commands/toolkit/shapes.ts";
+import { inGroup, reads, valueOrNil, writes } from "#server/redis/commands/toolkit/shapes.ts";
 import type { Args } from "#server/redis/resp/parser.ts";
-import { OK } from "#server/redis/resp/reply.ts";
 import type { Session } from "#server/redis/session/client.ts";
 
-const FACTS = { summary: "A trial.", since: "7.4.0", level: FEATURE_LEVEL_MIN };
-/** To a group, this is what the newest level is to one that has a node of an older level. */
-const LEVEL_AHEAD = FEATURE_LEVEL_MAX + 1;
+const FACTS = { summary: "A trial.", since: "7.4.0" };
 
 const unchecked = (key: string) => key;
 
@@ -40,10 +27,6 @@ const TRIALS = inGroup("string", {
   poke: { ...FACTS, ...trial(true, unchecked) },
   reach_ro: { ...FACTS, ...trial(false, reach) },
   reach: { ...FACTS, ...trial(true, reach) },
-  newest: { ...FACTS, level: FEATURE_LEVEL_MAX, ...trial(true, reach) },
-  ahead: { ...FACTS, level: LEVEL_AHEAD, ...trial(true, reach) },
-  ahead_ro: { ...FACTS, level: LEVEL_AHEAD, ...trial(false, reach) },
-  "client|ahead": { ...FACTS, level: LEVEL_AHEAD, ...atNode(2, () => OK) },
 });
 
 Object.assign(CATALOG, TRIALS);

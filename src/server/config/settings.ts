@@ -49,8 +49,6 @@ export interface User {
    */
   readonly acl?: Readonly<{ commands: string; hasKeys: boolean; channels: readonly string[] }>;
   readonly allowed?: ReadonlySet<string>;
-  /** The role that release 0.8 derived from this user's rules. Undefined if 0.8 rejected them. */
-  readonly formerRole?: User["role"] | undefined;
 }
 
 export interface SecuritySettings {

@@ -20,10 +20,7 @@ import { showHttps } from "./server/https-addresses.ts";
 import { createNoRoute, type Elsewhere } from "./server/not-found.ts";
 
 export interface ComposeOptions
-  extends Pick<
-    AppOptions<unknown, unknown>,
-    "logger" | "access" | "level" | "connections" | "overTls"
-  > {
+  extends Pick<AppOptions<unknown, unknown>, "logger" | "access" | "connections" | "overTls"> {
   readonly routes: readonly Route[];
   /** Wraps the router, so that some requests can be handled without it. */
   readonly around?: (routed: Fetch) => Fetch;
@@ -62,7 +59,7 @@ export function composeApp(options: ComposeOptions): App {
   let fetch = refuseCrossSiteWrites(overTls ? showHttps(calls) : calls);
   if (access !== undefined) {
     invariant(connections !== undefined, "the guard needs the connections to identify clients");
-    fetch = guard({ access, connections, logger, level: options.level, noRoute }, fetch);
+    fetch = guard({ access, connections, logger, noRoute }, fetch);
   }
   return { fetch: countRequests(requests, fetch, options.observer), routes };
 }

@@ -15,7 +15,6 @@ import { databaseService, databaseWrites } from "../contracts/database-service.t
 import type { Access } from "../security/access.ts";
 import { scopeService, scopeWrites } from "../security/scope.ts";
 import type { Token } from "../security/tokens.ts";
-import type { GroupLevel } from "../security/users.ts";
 import { tokenOf } from "./access/caller.ts";
 import type { OpenWatches, SlowRequests } from "./activity.ts";
 import type { Connections } from "./connections.ts";
@@ -50,10 +49,6 @@ export interface AppOptions<Service, Measures> {
   readonly redis?: () => StatusAnswer["redis"];
   /** Undefined if access control is off. */
   readonly access?: Access | undefined;
-  /**
-   * The group's feature level. While it may include release 0.8, users get roles instead of ACLs.
-   */
-  readonly level?: GroupLevel;
   readonly overTls?: boolean;
 }
 

@@ -27,11 +27,6 @@ export interface Token extends TokenLine, Grant {
    * `@write` if all non-dangerous key commands of that kind are allowed.
    */
   readonly allowed?: ReadonlySet<string>;
-  /**
-   * For a token with an `acl`: the role-based token to use instead while the group may still have
-   * nodes of release 0.8.
-   */
-  readonly former?: Token | undefined;
 }
 
 interface Admitted {

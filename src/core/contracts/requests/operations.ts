@@ -193,9 +193,6 @@ export interface Acl {
   readonly channels: readonly string[];
 }
 
-/** The feature level from which a forwarded script can have an Acl. */
-export const ACL_LEVEL = 7;
-
 /** What the caller's token allows. */
 export interface Grant {
   readonly name: string;

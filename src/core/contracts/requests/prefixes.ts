@@ -89,10 +89,6 @@ export interface DeletePrefixOptions {
    * the delete.
    */
   readonly onProgress?: ((deleted: number) => void) | undefined;
-  /**
-   * Called after each batch that has deleted keys. The batch was written in `epoch` or a later one.
-   */
-  readonly onWrite?: (partition: number, epoch: number) => void;
 }
 
 /**

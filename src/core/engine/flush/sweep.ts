@@ -57,9 +57,12 @@ export class FlushSweep {
     return this.#mark !== undefined && !this.#awaitsMembers;
   }
 
-  /** Whether a flush of whole databases may reply once its mark is committed. */
+  /**
+   * Whether a flush of whole databases may reply once its mark is committed. In a partition it may
+   * not, because a primary of release 1.0.0-rc.2 deletes the mark before every copy has the sweep.
+   */
   get allowsEarlyReply(): boolean {
-    return this.#leader.releases === "current";
+    return this.#leader.partition === undefined;
   }
 
   /** Called right after a mark was proposed. */
@@ -145,11 +148,9 @@ export class FlushSweep {
    * deletion first, it would show the flushed keys again.
    */
   #mayMemberNeedMark(): boolean {
-    const leader = this.#leader;
     if (INJECTED_BUG === "flush-ended-early") return false;
     if (INJECTED_BUG === "flush-ended-at-quorum") return false;
-    // Never keep the mark while a member runs release 0.9, whose backups wait for its deletion.
-    return !leader.isHeldByAll(this.#sweptAt) && leader.releases !== "earlier";
+    return this.allowsEarlyReply && !this.#leader.isHeldByAll(this.#sweptAt);
   }
 
   /** Walks over the next `limit` keys, and returns tombstones for the hidden ones. */

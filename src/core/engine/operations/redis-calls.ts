@@ -33,7 +33,7 @@ const TOKEN = fields<Omit<Grant, "acl">>({
   prefix: TEXT,
 });
 const ACL = fields<Acl>({ commands: TEXT, hasKeys: FLAG, channels: ARGS });
-/** Who has sent the call. "user" may be sent only from the feature level ACL_LEVEL on. */
+/** Who has sent the call. A "user" is a token with an Acl. */
 const CALLER = oneOf(["anyone", "token", "user"]);
 
 /** Only a script needs the Acl, because the client's node has checked any other command. */

@@ -25,7 +25,7 @@ export interface DeleteTarget {
  */
 export async function deletePrefix(
   { clock, partitions, deleteBatch }: DeleteTarget,
-  { prefix, signal, onProgress, onWrite }: DeletePrefixOptions,
+  { prefix, signal, onProgress }: DeletePrefixOptions,
 ): Promise<number> {
   // Do not count this request as client activity, which slows background work. Each leader paces
   // its own batches.
@@ -41,7 +41,6 @@ export async function deletePrefix(
         if (errors.length > 0) return;
         const batch = await deleteBatch(step);
         deleted += batch.deleted;
-        if (batch.deleted > 0 && step.cursor) onWrite?.(step.partition, step.cursor.epoch);
         if (batch.next !== null) steps.push({ ...step, cursor: batch.next });
         onProgress?.(deleted);
       } catch (error) {

@@ -9,7 +9,6 @@ import { HANDSHAKE_HEADER, PROOF_HEADER } from "../../security/peer-proof.ts";
 import { notProved } from "../../security/peer-sessions.ts";
 import { beyondPrefix, checkRole } from "../../security/scope.ts";
 import type { Token } from "../../security/tokens.ts";
-import { type GroupLevel, tokenAtLevel } from "../../security/users.ts";
 import type { Connections } from "../connections.ts";
 import { type Fetch, pathOf } from "../request/path.ts";
 import { errorAnswer, NO_STORE } from "../response/answers.ts";
@@ -32,13 +31,12 @@ interface GuardOptions {
   readonly access: Access;
   readonly connections: Connections;
   readonly logger: Logger;
-  readonly level: GroupLevel | undefined;
   noRoute(path: string, method: string): Response;
 }
 
 /** Wraps `handle`. The guard must run before any other code that acts on a request. */
 export function guard(options: GuardOptions, handle: Fetch): Fetch {
-  const { access, connections, logger, level, noRoute } = options;
+  const { access, connections, logger, noRoute } = options;
   const { tokens, peers, authFailures } = access;
   const findToken = tokens && createTokenFinder(tokens);
   const trustsMarks = tokens === undefined && !peers.required;
@@ -55,7 +53,6 @@ export function guard(options: GuardOptions, handle: Fetch): Fetch {
     }
     if (!trustsMarks && headers.has(FORWARDED_HEADER)) headers.delete(FORWARDED_HEADER);
     token ??= tokens?.anonymous;
-    if (token && level) token = tokenAtLevel(token, level);
     setCaller(request, token);
     const isForNodes = rule.needs === "node" || (rule.needs === "admin or node" && !tokens);
     if (isForNodes && peers.required) throw notProved();

@@ -61,20 +61,3 @@ export function summaryOf(rules: string): Required<Pick<User, "role" | "allowed"
   }
   return rules === "+@all" ? { role: "admin", allowed: allowed.add("@all") } : { role, allowed };
 }
-
-/** Rules that add nothing to the read or write role, so release 0.8 accepted them with it. */
-const WITH_READ = /^\+(@(read|connection|transaction)|ping|echo|info|select|hello|auth|time)$/;
-const WITH_WRITE = /^\+@(write|pubsub|scripting|blocking|keyspace)$/;
-
-/** The role that release 0.8 gave for these rules. Undefined if it refused them. */
-export function formerRoleOf(commands: readonly string[]): User["formerRole"] {
-  const removed = commands.filter((rule) => rule.startsWith("-"));
-  if (removed.some((rule) => rule !== "-@admin")) return undefined;
-  if (commands[0] === "+@all" && removed.length === 0) return "admin";
-  const added = commands.filter((rule) => rule.startsWith("+") && rule !== "+@all");
-  const reads = commands[0] === "+@all" || added.includes("+@read");
-  const writes = commands[0] === "+@all" || added.includes("+@write");
-  const fits = (rule: string) => WITH_READ.test(rule) || (writes && WITH_WRITE.test(rule));
-  if (!reads || !added.every(fits)) return undefined;
-  return writes ? "write" : "read";
-}

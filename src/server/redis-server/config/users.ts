@@ -9,7 +9,7 @@ import { named } from "#base/text/terms.ts";
 import { defaultUser } from "../../config/security.ts";
 import { NotAllowed } from "../../config/setting.ts";
 import type { User } from "../../config/settings.ts";
-import { checkCommandRule, formerRoleOf, summaryOf } from "./command-rules.ts";
+import { checkCommandRule, summaryOf } from "./command-rules.ts";
 import { parseAt, type RedisConfig, readLines } from "./read.ts";
 import { splitAclWords, toText } from "./syntax.ts";
 
@@ -113,20 +113,21 @@ function toUser(name: string, rules: Rules): User | undefined {
   if (others.length > 0 || !/^[^*?[\\]*\*$/.test(pattern)) {
     throw new NotAllowed("its keys must be ~* or a single prefix, such as ~app:*");
   }
-  const role = formerRoleOf(commands);
-  const fitsRole = role === "admin" || channels.includes("*") || channels.includes(pattern);
-  if (!fitsRole && channels.length > 0) {
+  const hasAllCommands = commands[0] === "+@all" && commands.every((rule) => rule.startsWith("+"));
+  const fitsKeys = channels.length === 0 || channels.includes("*") || channels.includes(pattern);
+  if (!hasAllCommands && !fitsKeys) {
     throw new NotAllowed(
       "its channels must be none, all or the prefix of its keys, so add &* to it",
     );
   }
   const user = { name, prefix: toText(pattern.slice(0, -1)), hashes };
-  if (role === "admin" && keys.includes("*") && channels.includes("*")) return { ...user, role };
-  const effective = role === "admin" ? ["+@all"] : commands;
+  if (hasAllCommands && keys.includes("*") && channels.includes("*")) {
+    return { ...user, role: "admin" };
+  }
+  const effective = hasAllCommands ? ["+@all"] : commands;
   for (const rule of effective) checkCommandRule(rule);
   const acl = { commands: effective.join(" "), hasKeys: keys.length > 0, channels };
-  const formerRole = fitsRole && acl.hasKeys ? role : undefined;
-  return { ...user, ...summaryOf(acl.commands), acl, formerRole };
+  return { ...user, ...summaryOf(acl.commands), acl };
 }
 
 /** Whether every client gets all commands and keys without a password. Channels may be limited. */

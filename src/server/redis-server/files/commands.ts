@@ -6,7 +6,7 @@ import type { Client, Commands } from "../../redis/session/client.ts";
 import { stopModeOf } from "../file-settings.ts";
 import type { Saves } from "./saves.ts";
 
-const FACTS = { since: "1.0.0", level: 0, categories: ["admin", "dangerous"] };
+const FACTS = { since: "1.0.0", categories: ["admin", "dangerous"] };
 const ADMIN = { needs: "admin" } as const;
 /**
  * The options of commands that wait for a save. They are refused in MULTI, where they would run

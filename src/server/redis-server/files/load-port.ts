@@ -52,7 +52,7 @@ const COMMANDS = inGroup("server", {
 });
 
 function row(arity: number, run: NodeCommand["run"]) {
-  const facts = { since: "1.0.0", level: 0, categories: ["admin", "dangerous"] };
+  const facts = { since: "1.0.0", categories: ["admin", "dangerous"] };
   return {
     summary: "Concerns Redis's files.",
     ...facts,

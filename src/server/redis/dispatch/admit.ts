@@ -1,25 +1,21 @@
 /** Decides whether a connection's command may run, and whether it needs to. */
 
-import { checkJoined } from "#core/contracts/interfaces/peers.ts";
 import { checkScope } from "../../security/scope.ts";
 import type { Token } from "../../security/tokens.ts";
 import { checkWhileSubscribed } from "../commands/clients/pubsub.ts";
-import { checkLevel, checkScriptLevel } from "../commands/table/level.ts";
 import { checkCommand, denialOf } from "../commands/table/permissions.ts";
 import { toKey } from "../commands/toolkit/arguments.ts";
 import { keysOf } from "../commands/toolkit/plans.ts";
 import type { Args } from "../resp/parser.ts";
 import { ReplyError } from "../resp/reply.ts";
 import { type Client, type Command, type NamedCommand, notAdmitted } from "../session/client.ts";
-import { AWAITS_LOAD, checkWhileLoading } from "./loading.ts";
+import { checkWhileLoading } from "./loading.ts";
 
 /** Throws if the client may not run or queue the command now. */
 export function admit(command: NamedCommand, args: Args, client: Client): void {
   checkToken(command, args, client);
   if (client.server.loading !== undefined) checkWhileLoading(command, client.server.loading);
   else checkClusterUp(command, client);
-  checkLevel(command, client);
-  if (command.kind === "script") checkScriptLevel(client);
   if (client.onlyListens) checkWhileSubscribed(command);
   if (command.kind !== "plan") command.check?.(args, client);
 }
@@ -43,21 +39,14 @@ function checkClusterUp(command: NamedCommand, { server }: Client): void {
 function checkToken(command: NamedCommand, args: Args, client: Client): void {
   if (command.needs === "nothing") return;
   if (!client.admitted) throw notAdmitted();
-  client.followLevel();
   const { token } = client;
   if (token === undefined) return;
   if (token.acl === undefined) checkRoleAndPrefix(token, command, args, client);
-  else checkAcl(token, command, args, client);
+  else checkAcl(token, command, args);
 }
 
-function checkAcl(token: Token, command: NamedCommand, args: Args, { server }: Client): void {
+function checkAcl(token: Token, command: NamedCommand, args: Args): void {
   const denial = denialOf(token, command, args);
-  if (token.former !== undefined && (denial !== undefined || command.kind === "script")) {
-    // Make the command wait until the node knows the feature level. That level decides whether the
-    // user is governed by its ACL rules, or by the role that release 0.8 gave it.
-    if (server.loading?.isMember) throw AWAITS_LOAD;
-    checkJoined(server.peers);
-  }
   if (denial !== undefined) throw new ReplyError(`NOPERM ${denial}`);
 }
 

@@ -13,7 +13,7 @@ import { type Reply, ReplyError } from "../resp/reply.ts";
 import type { Client, Command, NamedCommand, Plan, ScriptCommand } from "../session/client.ts";
 import { admit, isPointless } from "./admit.ts";
 import { block } from "./blocked.ts";
-import { awaitJoining, hold, isEarly } from "./level-wait.ts";
+import { awaitJoining, hold, isEarly } from "./hold.ts";
 import { merge } from "./merge.ts";
 import { noteRefusedSave } from "./refused-saves.ts";
 import { track } from "./tracked.ts";

@@ -14,7 +14,7 @@ export function noteRefusedSave(name: string, error: unknown, client: Client): v
   const lacksSave = /^(bg)?save$/i.test(name) && lookUp([name]) === undefined;
   // SYNC counts as a failed save only if the node is at fault. Its other errors, such as refusing a
   // real Redis replica, are caused by the request.
-  const isUnableToSend = /^sync$/i.test(name) && (error instanceof KvError || peers.isLevelPending);
+  const isUnableToSend = /^sync$/i.test(name) && (error instanceof KvError || peers.isJoining);
   if ((lacksSave || isUnableToSend) && maySave(client)) transfers.hasFailed = true;
 }
 

@@ -5,7 +5,6 @@ import { runOperations } from "#core/engine/operations/table.ts";
 import type { View } from "#core/engine/view.ts";
 import { includesRole } from "../../security/tokens-file.ts";
 import { keyArguments, runsInScripts } from "../commands/table/command.ts";
-import { checkLevel } from "../commands/table/level.ts";
 import { checkCommand, denialOf } from "../commands/table/permissions.ts";
 import { findCommand, lookUp } from "../commands/table/table.ts";
 import { keysUsedBy } from "../commands/toolkit/plans.ts";
@@ -190,9 +189,6 @@ export class ScriptSession implements InScript, ScriptHost {
     if (command.needs === "write" && !this.#run.writes) {
       fail("Write commands are not allowed from read-only scripts.");
     }
-    // A failed level check refuses the whole script, so that it can be sent again after the
-    // upgrade.
-    checkLevel(command, this);
     return command;
   }
 

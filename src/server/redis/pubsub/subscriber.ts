@@ -97,21 +97,10 @@ export class Subscriber implements Recipient {
   useToken(token: Token | undefined): void {
     const prefix = channelPrefixOf(token);
     if (this.count > 0 && !this.prefix.startsWith(prefix)) this.client.quits = true;
-    // ACL rules have replaced the user's former role, and may forbid its subscriptions. Disconnect,
-    // so that the library subscribes again and the rules are checked.
-    if (token?.former !== undefined && token.former === this.#token && !this.#keepsAll(token)) {
-      this.#revoked();
-    }
     this.#token?.revoked.removeEventListener("abort", this.#revoked);
     token?.revoked.addEventListener("abort", this.#revoked);
     this.#token = token;
     this.prefix = prefix;
-  }
-
-  #keepsAll({ acl, allowed }: Token): boolean {
-    const keeps = (kind: Kind) =>
-      acl?.channels.includes("*") && allowed?.has(`${LETTERS[kind]}subscribe`);
-    return KINDS.every((kind) => this.names[kind].size === 0 || keeps(kind));
   }
 
   close(): void {

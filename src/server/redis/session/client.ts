@@ -13,7 +13,6 @@ import type { Condition } from "#core/contracts/requests/transaction.ts";
 import type { View } from "#core/engine/view.ts";
 import { isConfined, scopeService } from "../../security/scope.ts";
 import type { Token } from "../../security/tokens.ts";
-import { tokenAtLevel } from "../../security/users.ts";
 import type { ChannelKind } from "../pubsub/envelope.ts";
 import type { Mailbox } from "../pubsub/mailbox.ts";
 import { Subscriber } from "../pubsub/subscriber.ts";
@@ -265,11 +264,6 @@ export class Client implements NodeSession {
   /** Set by CLIENT SETNAME and CLIENT SETINFO. */
   readonly labels = { name: "", "lib-name": "", "lib-ver": "" };
   token: Token | undefined;
-  /**
-   * The token that the client has logged in with. `token` is the same, or is `#login.former` while
-   * the group may have nodes of release 0.8, which have no ACL rules.
-   */
-  #login: Token | undefined;
   queue: Queue | undefined;
   readonly watched = new Map<string, Condition>();
   /** The memory used by the queue and the watched keys. */
@@ -357,28 +351,8 @@ export class Client implements NodeSession {
     return this.subscriber;
   }
 
-  /**
-   * Updates the client's permissions if the group's feature level has changed. The level decides
-   * whether the user's ACL rules apply, or the role that the user had before them.
-   */
-  followLevel(): void {
-    const login = this.#login;
-    if (login?.former === undefined || this.#tokenOf(login) === this.token) return;
-    this.useToken(login);
-  }
-
-  /**
-   * Returns the token that applies at the group's feature level. While the node loads its data, the
-   * level is unknown, so the login's own token applies.
-   */
-  #tokenOf(login: Token): Token {
-    return this.server.loading === undefined ? tokenAtLevel(login, this.server.peers) : login;
-  }
-
-  useToken(login: Token | undefined): void {
+  useToken(token: Token | undefined): void {
     const { service } = this.server;
-    const token = login && this.#tokenOf(login);
-    this.#login = login;
     this.token = token;
     this.subscriber?.useToken(token);
     this.tracker?.tokenChanged();
@@ -389,7 +363,7 @@ export class Client implements NodeSession {
   nodeChanged(): void {
     this.reads.service = this.server.service;
     this.subscriber?.moveTo(this.server.channels);
-    this.useToken(this.#login);
+    this.useToken(this.token);
   }
 
   stopTracking(): void {

@@ -42,12 +42,6 @@ interface Documented {
   /** The command's group in the Redis manual. The default is the argument of `inGroup`. */
   readonly group?: CommandGroup;
   /**
-   * The feature level of the first kvnode release that has the command. While the group is below
-   * that level, the command is refused. Otherwise an older leader would fail just this command in a
-   * MULTI, and apply the others.
-   */
-  readonly level: number;
-  /**
    * The ACL categories. The default is the category of the command's group. The command's flags may
    * add more categories.
    */

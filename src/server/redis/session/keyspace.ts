@@ -5,7 +5,6 @@
 
 import { KvError, refusal, withOutcome } from "#base/errors.ts";
 import type { Account } from "#base/scheduling/scheduler.ts";
-import { UNSTOPPABLE } from "#base/scheduling/time-slice.ts";
 import { INJECTED_BUG } from "#core/contracts/injected-bug.ts";
 import type { KeyService, ListPage } from "#core/contracts/interfaces/service.ts";
 import type { Operation, OperationResult } from "#core/contracts/requests/operations.ts";
@@ -257,15 +256,7 @@ export class Keyspace {
     await this.service.list({ prefix: "", after: null, limit: 1, values: false });
   }
 
-  /** Deletes the keys of a database that the token may access. Resolves to their number. */
-  deleteAll(database: number): Promise<number> {
-    const onWrite = (partition: number, epoch: number) =>
-      this.writes.add(partition, { epoch, sequence: Number.POSITIVE_INFINITY });
-    const options = { prefix: "", origin: this.timing.origin, signal: UNSTOPPABLE, onWrite };
-    return databaseService(this.service, database).deletePrefix(options);
-  }
-
-  /** Makes later reads see the deletes of `deleteAll` or a flush, which report no version. */
+  /** Makes later reads see the deletes of a flush's sweep, which report no version. */
   async deletedAll(): Promise<void> {
     // A worker of a partitioned cluster always reads at the primaries, which have the deletes.
     if (this.#parts.service.partitioned !== undefined) return;

@@ -84,10 +84,10 @@ export class Changes implements ChangeObserver {
 
   wrote(writes: readonly Write[], writer: Writer | undefined, leader: Proposer): void {
     const { replica } = leader;
-    // Don't report deleted keys that a flush already covers, unless the group has nodes of release
-    // 0.9. Those nodes may skip a flush, so they need the individual keys.
+    // Don't report deleted keys that a flush already covers. A partition does report them, because
+    // its clients' nodes may skip a repeated flush; see `Tracker.deletes`.
     const isFlushing = replica.hasHiddenKeys || this.#flushed.length > 0;
-    const omitsFlushed = isFlushing && leader.releases === "current";
+    const omitsFlushed = isFlushing && leader.partition === undefined;
     // A batch of requests deletes a hidden key after setting it, and a client may have read it
     // in between. So only background work may leave out hidden keys.
     const isFlushed = (key: string) =>

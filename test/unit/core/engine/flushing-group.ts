@@ -58,10 +58,10 @@ export class FlushingGroup extends Changing {
     return this.#run(this.flushCall(options));
   }
 
-  /** The operations that write a mark. `limits` are those that the client's node sends. */
-  flushCall({ name = "FLUSHDB", prefix = "", limits = ["0", "0"] } = {}): Operation[] {
+  /** The operations that write a mark. */
+  flushCall({ name = "FLUSHDB", prefix = "" } = {}): Operation[] {
     const token = { name: "app", role: "write", prefix } as const;
-    const call = { keys: [], args: [name, FLUSH_OPTIONS.mayMark, ...limits], writes: true };
+    const call = { keys: [], args: [name, FLUSH_OPTIONS.mayMark, "0", "0"], writes: true };
     return [callBy({ ...this.#session(), token }, call)];
   }
 

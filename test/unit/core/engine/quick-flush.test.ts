@@ -1,7 +1,6 @@
 /** The early reply of a group's flush, and the store that a single node drops at once. */
 import { afterEach, describe, expect, mock, spyOn, test } from "bun:test";
 import { type Storage, StorageError } from "#core/contracts/interfaces/storage.ts";
-import { FEATURE_LEVEL_MIN } from "#core/contracts/protocol/protocol.ts";
 import { FlushSweep } from "#core/engine/flush/sweep.ts";
 import { SURVIVORS_MAX } from "#core/entries/flush-survivors.ts";
 import { storedKey } from "#core/entries/keys/databases.ts";
@@ -18,43 +17,29 @@ function holdSweep() {
 }
 
 describe("a group", () => {
-  async function start(prepare = (_: FlushingGroup) => {}) {
+  async function start() {
     const options = { followers: 2, writeQuorum: 1, createStorage: newStorages().create };
     // A catch-up takes many pages.
     const group = new FlushingGroup(options, { catchUpBytes: 1_000, catchUpFits: true });
-    prepare(group);
     await group.start();
     await group.fill(300);
     await group.untilEqual();
     return group;
   }
 
-  function withEarlierRelease(group: FlushingGroup): void {
-    Object.assign(group.follower(0).settings, { featureLevelMax: FEATURE_LEVEL_MIN });
-  }
-
-  test("replies early, except to a user with a prefix and to a node of 0.9", async () => {
+  test("replies early, except to a user with a prefix", async () => {
     const group = await start();
     holdSweep();
     expect(await group.flush()).toBe("hidden");
     expect(await group.flush({ prefix: "old:" })).toBe("sweeping");
-    expect(await group.flush({ limits: ["0"] })).toBe("sweeping");
   });
 
-  test("with an earlier release replies late, and keeps no mark for an absent member", async () => {
-    const group = await start(withEarlierRelease);
-    group.stopFollowers(1);
-    expect(await group.flush()).toBe("sweeping");
-    await group.untilUnmarked();
-    expect(group.replica.keys).toBe(0);
-  });
-
-  test("with a member that its leader has never met replies once it has swept", async () => {
+  test("with a member that its leader has never met replies early, and keeps the mark", async () => {
     const group = await start();
     group.stopFollowers(1);
     group.leader.restart();
     await group.untilLed();
-    expect(await group.flush()).toBe("sweeping");
+    expect(await group.flush()).toBe("hidden");
     await group.clock.advance(1_000);
     expect(await group.poll()).toBe("");
     expect(group.replica.flushMarks).toBeDefined();

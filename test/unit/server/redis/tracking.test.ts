@@ -73,7 +73,6 @@ test.each<[string, (parts: Parts) => void]>([
 
 test("a client's delete of a flushed key is reported, but not the sweep's", () => {
   const { leader } = setUp();
-  Object.assign(leader, { releases: "current" });
   const marks = FlushMarks.format([""], undefined);
   leader.replica.apply({ key: "swept", value: "1", epoch: 1, sequence: 1 });
   leader.replica.apply({ key: "lock", value: "1", epoch: 1, sequence: 2 });

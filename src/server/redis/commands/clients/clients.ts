@@ -15,7 +15,6 @@ export const CLIENTS = inGroup("connection", {
     summary: "Describes each connection that the token may see, at all nodes.",
     syntax: "[TYPE <NORMAL | PUBSUB> | ID client-id [client-id ...]]",
     since: "2.4.0",
-    level: 5,
     categories: ["admin", "dangerous", "connection"],
     ...atNode(-2, list),
   },
@@ -25,14 +24,12 @@ export const CLIENTS = inGroup("connection", {
       "<address | ID client-id | ADDR address | LADDR address | USER username | TYPE type " +
       "| MAXAGE seconds> [SKIPME <YES | NO>]",
     since: "2.4.0",
-    level: 5,
     ...atNode(-3, kill, { needs: "admin" }),
   },
   "client|unblock": {
     summary: "Ends a connection's wait for keys.",
     syntax: "client-id [TIMEOUT | ERROR]",
     since: "5.0.0",
-    level: 5,
     categories: ["admin", "dangerous", "connection"],
     ...atNode(-3, unblock),
   },
@@ -40,14 +37,12 @@ export const CLIENTS = inGroup("connection", {
     summary: "Suppresses this connection's replies, or only the next one.",
     syntax: "<ON | OFF | SKIP>",
     since: "3.2.0",
-    level: 5,
     ...atNode(3, setReplies, { runInMulti }),
   },
   "client|no-touch": {
     summary: "Is accepted, and has no effect.",
     syntax: "<ON | OFF>",
     since: "7.2.0",
-    level: 5,
     // NO-TOUCH has no effect: key accesses are counted in the store, which knows no connections.
     ...atNode(3, ignoreSwitch),
   },
@@ -55,7 +50,6 @@ export const CLIENTS = inGroup("connection", {
     summary: "Is accepted, and has no effect.",
     syntax: "<ON | OFF>",
     since: "7.0.0",
-    level: 5,
     categories: ["admin", "dangerous", "connection"],
     // In Redis, NO-EVICT exempts a client from `maxmemory-clients`, which kvnode does not have.
     ...atNode(3, ignoreSwitch),
@@ -64,7 +58,6 @@ export const CLIENTS = inGroup("connection", {
     summary: "Streams the commands of this node's clients.",
     since: "1.0.0",
     group: "server",
-    level: 5,
     ...atNode(1, monitor, { needs: "admin", runInMulti }),
   },
 });

@@ -24,20 +24,17 @@ export const TRANSACTIONS = inGroup("transactions", {
   multi: {
     summary: "Starts queuing commands for EXEC.",
     since: "1.2.0",
-    level: 5,
     fast: true,
     ...atNode(1, begin, IMMEDIATE),
   },
   exec: {
     summary: "Applies the queued commands atomically.",
     since: "1.2.0",
-    level: 5,
     ...atNode(1, execute, IMMEDIATE),
   },
   discard: {
     summary: "Drops the queued commands.",
     since: "2.0.0",
-    level: 5,
     fast: true,
     ...atNode(1, discard, IMMEDIATE),
   },
@@ -45,7 +42,6 @@ export const TRANSACTIONS = inGroup("transactions", {
     summary: "Makes the next EXEC fail if one of the keys changes.",
     syntax: "key [key ...]",
     since: "2.2.0",
-    level: 5,
     fast: true,
     keyFlags: ["RO"],
     ...atNode(-2, watch, { ...IMMEDIATE, keys: [1, -1, 1] }),
@@ -53,7 +49,6 @@ export const TRANSACTIONS = inGroup("transactions", {
   unwatch: {
     summary: "Cancels every WATCH of this connection.",
     since: "2.2.0",
-    level: 5,
     fast: true,
     ...atNode(1, unwatch),
   },

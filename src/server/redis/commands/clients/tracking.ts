@@ -22,26 +22,22 @@ export const TRACKING = inGroup("connection", {
       "<ON | OFF> [REDIRECT client-id] [PREFIX prefix [PREFIX prefix ...]] [BCAST] [OPTIN] " +
       "[OPTOUT] [NOLOOP]",
     since: "6.0.0",
-    level: 5,
     ...atNode(-3, tracking, { check, runInMulti }),
   },
   "client|caching": {
     summary: "Decides whether the next command's keys are tracked.",
     syntax: "<YES | NO>",
     since: "6.0.0",
-    level: 5,
     ...atNode(3, caching),
   },
   "client|trackinginfo": {
     summary: "Describes this connection's tracking.",
     since: "6.2.0",
-    level: 5,
     ...atNode(2, trackingInfo),
   },
   "client|getredir": {
     summary: "Returns the connection that gets this one's invalidations.",
     since: "6.0.0",
-    level: 5,
     ...atNode(2, (_, { tracker }) => integer(tracker?.mode.redirect ?? -1)),
   },
 });

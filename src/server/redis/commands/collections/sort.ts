@@ -26,7 +26,6 @@ export const SORTS = inGroup("generic", {
     syntax:
       "key [BY pattern] [LIMIT offset count] [GET pattern [GET pattern ...]] [ASC | DESC] [ALPHA]",
     since: "7.0.0",
-    level: 5,
     categories: ["list", "set", "sortedset", "dangerous"],
     ...reads(-2, sorting(true), { local: false }),
   },
@@ -36,7 +35,6 @@ export const SORTS = inGroup("generic", {
       "key [BY pattern] [LIMIT offset count] [GET pattern [GET pattern ...]] [ASC | DESC] " +
       "[ALPHA] [STORE destination]",
     since: "1.0.0",
-    level: 5,
     categories: ["list", "set", "sortedset", "dangerous"],
     keyFlags: ["RO access", "OW update"],
     ...writes(-2, stores("l sortstore"), sorting(false), { storeKey }),

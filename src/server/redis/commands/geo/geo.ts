@@ -33,21 +33,18 @@ export const GEO = inGroup("geo", {
     summary: "Returns each place's longitude and latitude.",
     syntax: "key [member [member ...]]",
     since: "3.2.0",
-    level: 5,
     ...describing("*", coordinatesOf),
   },
   geohash: {
     summary: "Returns each place's standard geohash.",
     syntax: "key [member [member ...]]",
     since: "3.2.0",
-    level: 5,
     ...describing("$", (position) => bulkBytes(geohashOf(position))),
   },
   geodist: {
     summary: "Measures how far apart two places are.",
     syntax: "key member1 member2 [M | KM | FT | MI]",
     since: "3.2.0",
-    level: 5,
     ...reads(-4, distance),
   },
   geosearch: {
@@ -57,7 +54,6 @@ export const GEO = inGroup("geo", {
       "<BYRADIUS radius unit | BYBOX width height unit> [ASC | DESC] [COUNT count [ANY]] " +
       "[WITHCOORD] [WITHDIST] [WITHHASH]",
     since: "6.2.0",
-    level: 5,
     ...searching(-7, {}),
   },
   georadius_ro: {
@@ -66,7 +62,6 @@ export const GEO = inGroup("geo", {
       "key longitude latitude radius <M | KM | FT | MI> [ASC | DESC] [COUNT count [ANY]] " +
       "[WITHCOORD] [WITHDIST] [WITHHASH]",
     since: "3.2.10",
-    level: 5,
     ...searching(-6, { from: "position" }),
   },
   georadiusbymember_ro: {
@@ -75,14 +70,12 @@ export const GEO = inGroup("geo", {
       "key member radius <M | KM | FT | MI> [ASC | DESC] [COUNT count [ANY]] [WITHCOORD] " +
       "[WITHDIST] [WITHHASH]",
     since: "3.2.10",
-    level: 5,
     ...searching(-5, { from: "member" }),
   },
   geoadd: {
     summary: "Stores places in a sorted set and counts the new ones.",
     syntax: "key [NX | XX] [CH] longitude latitude member [longitude latitude member ...]",
     since: "3.2.0",
-    level: 5,
     keyFlags: ["RW update"],
     ...writes(-5, OWN_EVENTS, add),
   },
@@ -93,7 +86,6 @@ export const GEO = inGroup("geo", {
       "<BYRADIUS radius unit | BYBOX width height unit> [ASC | DESC] [COUNT count [ANY]] " +
       "[STOREDIST]",
     since: "6.2.0",
-    level: 5,
     keyFlags: ["OW update", "RO access"],
     ...searching(-8, { stores: true }),
   },
@@ -103,7 +95,6 @@ export const GEO = inGroup("geo", {
       "key longitude latitude radius <M | KM | FT | MI> [ASC | DESC] [COUNT count [ANY]] " +
       "[WITHCOORD] [WITHDIST] [WITHHASH] [STORE key | STOREDIST key]",
     since: "3.2.0",
-    level: 5,
     keyFlags: ["RO access", "OW update"],
     ...searching(-6, { from: "position", stores: true }),
   },
@@ -113,7 +104,6 @@ export const GEO = inGroup("geo", {
       "key member radius <M | KM | FT | MI> [ASC | DESC] [COUNT count [ANY]] [WITHCOORD] " +
       "[WITHDIST] [WITHHASH] [STORE key | STOREDIST key]",
     since: "3.2.0",
-    level: 5,
     keyFlags: ["RO access", "OW update"],
     ...searching(-5, { from: "member", stores: true }),
   },

@@ -29,7 +29,6 @@ const FREQUENCY_MAX = 255;
 
 const RESTORE = {
   syntax: "key ttl serialized-value [REPLACE] [ABSTTL] [IDLETIME seconds] [FREQ frequency]",
-  level: 7,
   categories: ["keyspace", "dangerous"],
   keyFlags: ["OW update"],
   ...writes(-4, OWN_EVENTS, restore),
@@ -40,7 +39,6 @@ export const DUMPS = inGroup("generic", {
     summary: "Returns a value in the format that RESTORE takes.",
     syntax: "key",
     since: "2.6.0",
-    level: 7,
     // DUMP runs at the leader, because only the leader knows the Unix times at which fields expire.
     ...reads(2, dump, { local: false }),
   },

@@ -12,15 +12,14 @@ import type { Reply } from "../../resp/reply.ts";
 import type { Session } from "../../session/client.ts";
 import type { Found } from "../../session/keyspace.ts";
 
-/** The options after the command's name in a flush call. Release 0.8 knows only `withKeys`. */
+/** The options after the command's name in a flush call. */
 export const FLUSH_OPTIONS = {
   /** Asks for the deleted keys, which an earlier listing in the MULTI must still show. */
   withKeys: "WITHKEYS",
   /**
-   * Allows a flush mark, which hides the keys until a background sweep has deleted them. The next
-   * argument is a limit: up to that many keys are deleted at once, without a mark. An optional
-   * second argument allows a reply before the sweep ends, and then replaces that limit. Release 0.9
-   * ignores the second argument.
+   * Allows a flush mark, which hides the keys until a background sweep has deleted them. Two limits
+   * follow, up to which the keys are deleted at once, without a mark. The first applies if the reply
+   * would wait for the sweep, and the second if it would not.
    */
   mayMark: "MAYMARK",
   /** Flushes nothing, and only asks whether a sweep is still deleting flushed keys. */
@@ -48,7 +47,7 @@ export function evaluateFlush(args: Args, session: Session, view: View): Reply {
   if (option === FLUSH_OPTIONS.mayMark) {
     // A flush of a key prefix must wait for the sweep before it replies. No replica counts the keys
     // that remain after such a flush, so key counts are wrong until the sweep ends.
-    const isEarly = earlyKeysMax !== undefined && own === "" && view.sweep?.allowsEarlyReply;
+    const isEarly = own === "" && view.sweep?.allowsEarlyReply;
     if (!flush(view, prefixes, Number(isEarly ? earlyKeysMax : keysMax))) return "";
     return isEarly ? HIDDEN : SWEEPING;
   }
@@ -83,6 +82,6 @@ export function deletedKeysIn([found]: readonly Found[]): string[] {
   return JSON.parse(fromByteString(found?.value ?? "") ?? "");
 }
 
-export function databasesOf(name: string, { database }: Session): readonly number[] {
+function databasesOf(name: string, { database }: Session): readonly number[] {
   return name === "FLUSHDB" ? [database] : ALL_DATABASES;
 }

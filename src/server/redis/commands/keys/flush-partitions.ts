@@ -8,10 +8,8 @@ import type { Args } from "../../resp/parser.ts";
 import type { Client } from "../../session/client.ts";
 import type { Found } from "../../session/keyspace.ts";
 import { callBy } from "../toolkit/plans.ts";
-import { databasesOf, FLUSH_OPTIONS, isSweeping, mayReplyEarly } from "./flush-call.ts";
+import { FLUSH_OPTIONS, isSweeping, mayReplyEarly } from "./flush-call.ts";
 
-/** The feature level from which all nodes respect a flush mark, which hides flushed keys. */
-const MARKS_LEVEL = 7;
 /**
  * How many partitions are flushed at once. A worker holds each batch in memory until its commit.
  */
@@ -42,8 +40,7 @@ export class PartitionFlush {
     // key.
     if (partitions.length > 1) await Promise.all(partitions.map((it) => keyspace.runIn(it, [])));
     try {
-      if (server.peers.featureLevel >= MARKS_LEVEL) await this.#withMarks(partitions);
-      else await this.#withoutMarks(partitions);
+      await this.#flushAndWait(partitions);
     } catch (error) {
       if (!(error instanceof KvError)) throw error;
       if (!this.#mayBeApplied && error.code !== "interrupted") throw error;
@@ -53,7 +50,7 @@ export class PartitionFlush {
     }
   }
 
-  async #withMarks(partitions: readonly number[]): Promise<void> {
+  async #flushAndWait(partitions: readonly number[]): Promise<void> {
     const { server, keyspace } = this.#client;
     const { lateReply, earlyReply } = BATCH_KEYS_MAX;
     const options = [FLUSH_OPTIONS.mayMark, `${lateReply}`, `${earlyReply}`];
@@ -71,18 +68,6 @@ export class PartitionFlush {
 
   async #isSweeping(partition: number): Promise<boolean> {
     return isSweeping((await this.#send(partition, [FLUSH_OPTIONS.poll], false)).results);
-  }
-
-  async #withoutMarks(partitions: readonly number[]): Promise<void> {
-    try {
-      await this.#flushEach(partitions, []);
-    } catch (error) {
-      if (!(error instanceof KvError) || error.code !== "too_large") throw error;
-      for (const database of databasesOf(this.#name, this.#client)) {
-        if ((await this.#client.keyspace.deleteAll(database)) > 0) this.#mayBeApplied = true;
-      }
-    }
-    await this.#client.keyspace.deletedAll();
   }
 
   /** Flushes the partitions, a few at a time. Resolves to the results by partition. */

@@ -31,7 +31,6 @@ export const RANDOM_KEY = inGroup("generic", {
   randomkey: {
     summary: "Picks one of the database's keys.",
     since: "1.0.0",
-    level: 5,
     ...atNode(1, randomKey, { inMulti: "lists", evaluate, inScript: pickInScript }),
   },
 });

@@ -29,7 +29,6 @@ export const CLUSTER: Commands = inGroup("cluster", {
     summary: "Describes the group as a Redis Cluster of one shard.",
     since: "3.0.0",
     helpSince: "5.0.0",
-    level: 5,
     advice:
       "The group is one shard that manages itself; change it with `kvnode member` or " +
       "`kvnode promote`, and list its keys with SCAN.",
@@ -37,44 +36,37 @@ export const CLUSTER: Commands = inGroup("cluster", {
   "cluster|slots": {
     summary: "Returns one range of all slots, with the leader and its working replicas.",
     since: "3.0.0",
-    level: 5,
     ...atNode(2, slots),
   },
   "cluster|shards": {
     summary: "Describes the one shard, with all its nodes.",
     since: "7.0.0",
-    level: 5,
     ...atNode(2, shards),
   },
   "cluster|nodes": {
     summary: "Describes each node in one line.",
     since: "3.0.0",
-    level: 5,
     ...atNode(2, nodes),
   },
   "cluster|info": {
     summary: "Reports whether this node knows an owner of the slots.",
     since: "3.0.0",
-    level: 5,
     ...atNode(2, info),
   },
   "cluster|myid": {
     summary: "Returns this node's ID, which is derived from its Redis address.",
     since: "3.0.0",
-    level: 5,
     ...atNode(2, (_, client) => bulk(idOf(ownEndpoint(client, "Cluster")))),
   },
   "cluster|keyslot": {
     summary: "Returns the hash slot that a key has in Redis Cluster.",
     syntax: "key",
     since: "3.0.0",
-    level: 5,
     ...atNode(3, keySlot, { inScript: keySlot }),
   },
   asking: {
     summary: "Has no effect, because no node redirects a command.",
     since: "3.0.0",
-    level: 5,
     categories: ["connection"],
     fast: true,
     ...atNode(1, () => OK),

@@ -38,13 +38,11 @@ export const CONFIG = inGroup("server", {
     summary: "Reads and changes settings.",
     since: "2.0.0",
     helpSince: "5.0.0",
-    level: 5,
   },
   "config|get": {
     summary: "Returns the settings that match a glob.",
     syntax: "parameter [parameter ...]",
     since: "2.0.0",
-    level: 5,
     categories: ["admin", "dangerous"],
     ...atNode(-3, get, { evaluate }),
   },
@@ -52,13 +50,11 @@ export const CONFIG = inGroup("server", {
     summary: "Changes settings. In a group, it changes only notify-keyspace-events.",
     syntax: "parameter value [parameter value ...]",
     since: "2.0.0",
-    level: 5,
     ...atNode(-4, set, { needs: "admin", evaluate }),
   },
   "config|resetstat": {
     summary: "Sets the counters in this node's INFO to zero.",
     since: "2.0.0",
-    level: 5,
     ...atNode(2, resetStatistics, { needs: "admin" }),
   },
 });

@@ -12,47 +12,40 @@ export const NO_OPS = inGroup("server", {
   "memory|purge": {
     summary: "Has no effect, because a node releases unused memory by itself.",
     since: "4.0.0",
-    level: 7,
     ...atNode(2, () => OK, { inScript: () => OK }),
   },
   latency: {
     summary: "Answers as Redis does while its latency monitor is disabled.",
     since: "2.8.13",
     helpSince: "2.8.13",
-    level: 7,
     refusedAsUnknown: true,
   },
   "latency|latest": {
     summary: "Returns no events.",
     since: "2.8.13",
-    level: 7,
     ...atNode(2, () => array([]), ADMIN),
   },
   "latency|history": {
     summary: "Returns no samples.",
     syntax: "event",
     since: "2.8.13",
-    level: 7,
     ...atNode(3, () => array([]), ADMIN),
   },
   "latency|reset": {
     summary: "Has no events to forget.",
     syntax: "[event [event ...]]",
     since: "2.8.13",
-    level: 7,
     ...atNode(-2, () => integer(0), ADMIN),
   },
   "latency|doctor": {
     summary: "Says where kvnode reports latency.",
     since: "2.8.13",
-    level: 7,
     ...atNode(2, (_, { protocol }) => verbatim(protocol, NO_MONITOR), ADMIN),
   },
   "client|unpause": {
     summary: "Has no effect, because clients are never paused.",
     since: "6.2.0",
     group: "connection",
-    level: 7,
     ...atNode(2, () => OK, ADMIN),
   },
   "script|debug": {
@@ -60,7 +53,6 @@ export const NO_OPS = inGroup("server", {
     syntax: "<YES | SYNC | NO>",
     since: "3.2.0",
     group: "scripting",
-    level: 7,
     ...atNode(3, setDebugMode),
   },
 });

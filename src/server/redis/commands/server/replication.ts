@@ -1,4 +1,5 @@
 /** The commands of Redis's replication that work without a replica. */
+import { checkJoined } from "#core/contracts/interfaces/peers.ts";
 import { syntaxError } from "../../resp/errors.ts";
 import type { Args } from "../../resp/parser.ts";
 import { fail, OK, type Reply } from "../../resp/reply.ts";
@@ -22,7 +23,6 @@ const SYNC_OPTIONS = new WeakMap<Client, SyncOptions>();
 const REPLICA_OF = {
   summary: "Accepts only NO ONE on a single node, where it has no effect.",
   syntax: "<host port | NO ONE>",
-  level: 7,
   ...atNode(3, () => OK, { needs: "admin", check: checkFollowsNobody }),
 };
 
@@ -32,13 +32,11 @@ export const REPLICATION = inGroup("server", {
   replconf: {
     summary: "Sets the options of SYNC for this connection.",
     since: "3.0.0",
-    level: 7,
     ...atNode(-1, configure, { needs: "admin" }),
   },
   sync: {
     summary: "Sends an RDB file to `redis-cli --rdb`, and closes the connection.",
     since: "1.0.0",
-    level: 7,
     ...atNode(1, sync, { needs: "admin", check: checkSync, slowOnPurpose: true }),
   },
 });
@@ -110,6 +108,8 @@ function checkSync(_: Args, client: Client): void {
   if (subscriber !== undefined || tracker !== undefined || server.monitors.has(client)) {
     fail("Messages for this connection would damage the file; send SYNC on a new connection.");
   }
+  // The file comes from the leader, which a joining node can't ask yet.
+  checkJoined(server.peers);
 }
 
 function sync(_: Args, client: Client): Promise<Reply> {

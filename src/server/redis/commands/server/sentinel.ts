@@ -13,7 +13,6 @@ export const SENTINEL = inGroup("server", {
   role: {
     summary: "Reports this node as a master, because every node accepts writes.",
     since: "2.8.12",
-    level: 5,
     categories: ["admin", "dangerous"],
     fast: true,
     ...atNode(1, role),
@@ -22,14 +21,12 @@ export const SENTINEL = inGroup("server", {
     summary: "Tells clients which node to connect to.",
     since: "2.8.4",
     helpSince: "6.2.0",
-    level: 5,
     categories: ["connection"],
   },
   "sentinel|get-master-addr-by-name": {
     summary: "Returns the leader's host and port.",
     syntax: "master-name",
     since: "2.8.4",
-    level: 5,
     categories: ["connection"],
     ...atNode(3, masterAddress),
   },
@@ -37,7 +34,6 @@ export const SENTINEL = inGroup("server", {
     summary: "Describes the leader.",
     syntax: "master-name",
     since: "2.8.4",
-    level: 5,
     categories: ["connection"],
     ...byName(async (client) =>
       describeMaster(client, (await masterFor(client)) ?? namesNobody(client)),
@@ -46,7 +42,6 @@ export const SENTINEL = inGroup("server", {
   "sentinel|masters": {
     summary: "Describes the leader, in a list of one.",
     since: "2.8.4",
-    level: 5,
     categories: ["connection"],
     // redis-py goes on to the next sentinel after an empty list, but not after an error.
     ...atNode(2, async (_, client) => {
@@ -58,7 +53,6 @@ export const SENTINEL = inGroup("server", {
     summary: "Describes the other nodes that have a Redis port.",
     syntax: "master-name",
     since: "2.8.4",
-    level: 5,
     categories: ["connection"],
     ...byName(describeOthers),
   },
@@ -66,7 +60,6 @@ export const SENTINEL = inGroup("server", {
     summary: "Returns an empty list, because every node is a master.",
     syntax: "master-name",
     since: "5.0.0",
-    level: 5,
     categories: ["connection"],
     ...byName(() => array([])),
   },
@@ -74,7 +67,6 @@ export const SENTINEL = inGroup("server", {
     summary: "The older name of SENTINEL REPLICAS.",
     syntax: "master-name",
     since: "2.8.0",
-    level: 5,
     categories: ["connection"],
     ...byName(() => array([])),
   },

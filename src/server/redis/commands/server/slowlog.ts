@@ -16,25 +16,21 @@ export const SLOWLOG = inGroup("server", {
     summary: "Inspects this node's slow requests.",
     since: "2.2.12",
     helpSince: "6.2.0",
-    level: 5,
   },
   "slowlog|get": {
     summary: "Returns the latest slow requests.",
     syntax: "[count]",
     since: "2.2.12",
-    level: 5,
     ...atNode(-2, get, ADMIN),
   },
   "slowlog|len": {
     summary: "Counts the recorded slow requests.",
     since: "2.2.12",
-    level: 5,
     ...atNode(2, (_, { server }) => integer(server.slowLog.requests().length), ADMIN),
   },
   "slowlog|reset": {
     summary: "Forgets the recorded slow requests.",
     since: "2.2.12",
-    level: 5,
     ...atNode(2, reset, ADMIN),
   },
 });

@@ -32,7 +32,6 @@ export const SORTED_UNIONS = inGroup("sorted-set", {
       "numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX>] " +
       "[WITHSCORES]",
     since: "6.2.0",
-    level: 5,
     ...listing(weightedUnion, [...WEIGHTED, "WITHSCORES"]),
   },
   zinter: {
@@ -41,21 +40,18 @@ export const SORTED_UNIONS = inGroup("sorted-set", {
       "numkeys key [key ...] [WEIGHTS weight [weight ...]] [AGGREGATE <SUM | MIN | MAX>] " +
       "[WITHSCORES]",
     since: "6.2.0",
-    level: 5,
     ...listing(weightedIntersection, [...WEIGHTED, "WITHSCORES"]),
   },
   zdiff: {
     summary: "Lists the members that are only in the first key.",
     syntax: "numkeys key [key ...] [WITHSCORES]",
     since: "6.2.0",
-    level: 5,
     ...listing(scoredDifference, ["WITHSCORES"]),
   },
   zintercard: {
     summary: "Counts the members that are in all keys.",
     syntax: "numkeys key [key ...] [LIMIT limit]",
     since: "7.0.0",
-    level: 5,
     ...listing(weightedIntersection, ["LIMIT"], ({ length }) => integer(length)),
   },
   zunionstore: {
@@ -64,7 +60,6 @@ export const SORTED_UNIONS = inGroup("sorted-set", {
       "destination numkeys key [key ...] [WEIGHTS weight [weight ...]] " +
       "[AGGREGATE <SUM | MIN | MAX>]",
     since: "2.0.0",
-    level: 5,
     keyFlags: ["OW update", "RO access"],
     ...storing(weightedUnion, WEIGHTED, "z zunionstore"),
   },
@@ -74,7 +69,6 @@ export const SORTED_UNIONS = inGroup("sorted-set", {
       "destination numkeys key [key ...] [WEIGHTS weight [weight ...]] " +
       "[AGGREGATE <SUM | MIN | MAX>]",
     since: "2.0.0",
-    level: 5,
     keyFlags: ["OW update", "RO access"],
     ...storing(weightedIntersection, WEIGHTED, "z zinterstore"),
   },
@@ -82,7 +76,6 @@ export const SORTED_UNIONS = inGroup("sorted-set", {
     summary: "Saves the result of ZDIFF.",
     syntax: "destination numkeys key [key ...]",
     since: "6.2.0",
-    level: 5,
     keyFlags: ["OW update", "RO access"],
     ...storing(scoredDifference, [], "z zdiffstore"),
   },

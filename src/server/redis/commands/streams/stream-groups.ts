@@ -25,13 +25,11 @@ export const STREAM_GROUPS = inGroup("stream", {
     summary: "Manages consumer groups.",
     since: "5.0.0",
     helpSince: "5.0.0",
-    level: 5,
   },
   "xgroup|create": {
     summary: "Adds a group that delivers the entries after an ID, or with $, only future ones.",
     syntax: "key group id [MKSTREAM] [ENTRIESREAD entries-read]",
     since: "5.0.0",
-    level: 5,
     keyFlags: ["RW insert"],
     ...writes(-5, changes("t xgroup-create"), create, SECOND_KEY),
   },
@@ -39,7 +37,6 @@ export const STREAM_GROUPS = inGroup("stream", {
     summary: "Makes a group continue after an ID.",
     syntax: "key group id [ENTRIESREAD entries-read]",
     since: "5.0.0",
-    level: 5,
     keyFlags: ["RW update"],
     removes: true,
     ...writes(-5, changes("t xgroup-setid"), setId, SECOND_KEY),
@@ -48,7 +45,6 @@ export const STREAM_GROUPS = inGroup("stream", {
     summary: "Removes a group with its consumers and pending entries.",
     syntax: "key group",
     since: "5.0.0",
-    level: 5,
     keyFlags: ["RW delete"],
     removes: true,
     ...managing(4, changes("t xgroup-destroy"), (group) => {
@@ -60,7 +56,6 @@ export const STREAM_GROUPS = inGroup("stream", {
     summary: "Adds a consumer without reading.",
     syntax: "key group consumer",
     since: "6.2.0",
-    level: 5,
     keyFlags: ["RW insert"],
     // ConsumerGroup itself sends this command's event, because several commands create consumers.
     ...managing(5, OWN_EVENTS, (group, args) => {
@@ -73,7 +68,6 @@ export const STREAM_GROUPS = inGroup("stream", {
     summary: "Removes a consumer with its pending entries.",
     syntax: "key group consumer",
     since: "5.0.0",
-    level: 5,
     keyFlags: ["RW delete"],
     removes: true,
     ...managing(5, changes("t xgroup-delconsumer"), (group, args) =>
@@ -86,7 +80,6 @@ export const STREAM_GROUPS = inGroup("stream", {
       "GROUP group consumer [COUNT count] [BLOCK milliseconds] [NOACK] STREAMS key [key ...] " +
       "id [id ...]",
     since: "5.0.0",
-    level: 5,
     keyFlags: ["RO access"],
     removes: true,
     ...writes(-7, OWN_EVENTS, read, {

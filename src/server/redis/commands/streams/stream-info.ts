@@ -29,13 +29,11 @@ export const STREAM_INFO = inGroup("stream", {
     summary: "Describes streams and their groups.",
     since: "5.0.0",
     helpSince: "5.0.0",
-    level: 5,
   },
   "xinfo|stream": {
     summary: "Describes a stream, optionally with all its groups.",
     syntax: "key [FULL [COUNT count]]",
     since: "5.0.0",
-    level: 5,
     // Runs at the leader, because only the leader knows when consumers last polled.
     ...describing(-3, describeStream, { local: false }),
   },
@@ -43,14 +41,12 @@ export const STREAM_INFO = inGroup("stream", {
     summary: "Reports each consumer's idle time and number of pending entries.",
     syntax: "key group",
     since: "5.0.0",
-    level: 5,
     ...describing(4, describeConsumers, { local: false }),
   },
   "xinfo|groups": {
     summary: "Reports each group's position, lag and number of pending entries.",
     syntax: "key",
     since: "5.0.0",
-    level: 5,
     ...describing(3, (stream, _, protocol) => {
       const describe = (group: ConsumerGroup) =>
         map(protocol, {

@@ -29,7 +29,6 @@ export const STREAM_PENDING = inGroup("stream", {
     summary: "Marks pending entries as processed.",
     syntax: "key group id [id ...]",
     since: "5.0.0",
-    level: 5,
     fast: true,
     keyFlags: ["RW update"],
     removes: true,
@@ -43,7 +42,6 @@ export const STREAM_PENDING = inGroup("stream", {
     summary: "Counts or lists the entries that were delivered but not acknowledged.",
     syntax: "key group [[IDLE min-idle-time] start end count [consumer]]",
     since: "5.0.0",
-    level: 5,
     // Runs at the leader, because idle times refer to the leader's wall clock.
     ...reads(-3, listPending, { local: false }),
   },
@@ -53,7 +51,6 @@ export const STREAM_PENDING = inGroup("stream", {
       "key group consumer min-idle-time id [id ...] [IDLE ms] [TIME unix-time-milliseconds] " +
       "[RETRYCOUNT count] [FORCE] [JUSTID] [LASTID lastid]",
     since: "5.0.0",
-    level: 5,
     fast: true,
     keyFlags: ["RW update"],
     removes: true,
@@ -63,7 +60,6 @@ export const STREAM_PENDING = inGroup("stream", {
     summary: "Takes over pending entries that have been idle for long enough.",
     syntax: "key group consumer min-idle-time start [COUNT count] [JUSTID]",
     since: "6.2.0",
-    level: 5,
     fast: true,
     keyFlags: ["RW delete"],
     removes: true,

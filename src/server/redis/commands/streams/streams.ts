@@ -33,7 +33,6 @@ export const STREAMS = inGroup("stream", {
       "key [NOMKSTREAM] [<MAXLEN | MINID> [operator] threshold [LIMIT count]] id field value " +
       "[field value ...]",
     since: "5.0.0",
-    level: 5,
     fast: true,
     keyFlags: ["RW update"],
     ...writes(-5, OWN_EVENTS, add),
@@ -42,7 +41,6 @@ export const STREAMS = inGroup("stream", {
     summary: "Removes the oldest entries; with the operator ~, only a limited number.",
     syntax: "key <MAXLEN | MINID> [operator] threshold [LIMIT count]",
     since: "5.0.0",
-    level: 5,
     keyFlags: ["RW delete"],
     removes: true,
     ...writes(-4, changes("t xtrim"), (args, session, view) => {
@@ -54,7 +52,6 @@ export const STREAMS = inGroup("stream", {
     summary: "Removes entries and counts those that existed.",
     syntax: "key id [id ...]",
     since: "5.0.0",
-    level: 5,
     fast: true,
     keyFlags: ["RW delete"],
     removes: true,
@@ -68,7 +65,6 @@ export const STREAMS = inGroup("stream", {
     summary: "Sets the ID that new entries must exceed.",
     syntax: "key last-id [ENTRIESADDED entries-added] [MAXDELETEDID max-deleted-id]",
     since: "5.0.0",
-    level: 5,
     fast: true,
     keyFlags: ["RW update"],
     ...writes(-3, changes("t xsetid"), setId),

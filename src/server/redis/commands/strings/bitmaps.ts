@@ -33,7 +33,6 @@ export const BITMAPS = inGroup("bitmap", {
     summary: "Returns one bit of a value.",
     syntax: "key offset",
     since: "2.2.0",
-    level: 5,
     fast: true,
     ...reads(3, ([, name, at], session, view) => {
       const offset = toOffset(at);
@@ -44,7 +43,6 @@ export const BITMAPS = inGroup("bitmap", {
     summary: "Stores one bit and returns the one it replaces.",
     syntax: "key offset value",
     since: "2.2.0",
-    level: 5,
     ...writes(4, edits("$ setbit"), ([, name, at, bit], session, view) => {
       const start = toOffset(at);
       if (bit !== "0" && bit !== "1") fail("bit is not an integer or out of range");
@@ -56,21 +54,18 @@ export const BITMAPS = inGroup("bitmap", {
     summary: "Counts the bits that are 1.",
     syntax: "key [start end [BYTE | BIT]]",
     since: "2.6.0",
-    level: 5,
     ...reads(-2, bitCount),
   },
   bitpos: {
     summary: "Returns the offset of the first 0 or 1.",
     syntax: "key bit [start [end [BYTE | BIT]]]",
     since: "2.8.7",
-    level: 5,
     ...reads(-3, bitPosition),
   },
   bitop: {
     summary: "Stores the AND, OR, XOR or NOT of values.",
     syntax: "operation destination key [key ...]",
     since: "2.6.0",
-    level: 5,
     keyFlags: ["OW update", "RO access"],
     ...writes(-4, stores("$ set"), bitOperation, { keys: [2, -1, 1] }),
   },
@@ -80,7 +75,6 @@ export const BITMAPS = inGroup("bitmap", {
       "key [<GET encoding offset | SET encoding offset value " +
       "| INCRBY encoding offset increment | OVERFLOW mode> [operation ...]]",
     since: "3.2.0",
-    level: 5,
     keyFlags: (args) => [onlyGets(args) ? "RO access" : "RW access update"],
     ...writes(-2, edits("$ setbit"), (args, session, view) =>
       array(runFields(args[1], toFields(args), session, view)),
@@ -90,7 +84,6 @@ export const BITMAPS = inGroup("bitmap", {
     summary: "Reads integers in a value.",
     syntax: "key [GET encoding offset [GET encoding offset ...]]",
     since: "6.0.0",
-    level: 5,
     fast: true,
     ...reads(-2, (args, session, view) => {
       const fields = toFields(args);

@@ -18,7 +18,6 @@ export const LCS = inGroup("string", {
     summary: "Returns the longest subsequence that two values share.",
     syntax: "key key [LEN] [IDX] [MINMATCHLEN min-match-len] [WITHMATCHLEN]",
     since: "7.0.0",
-    level: 5,
     ...reads(-3, lcs, TWO_KEYS),
   },
 });

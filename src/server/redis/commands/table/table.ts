@@ -22,7 +22,6 @@ const DEFAULTS = {
   syntax: "",
   since: "",
   group: "server",
-  level: 0,
   categories: undefined,
   fast: false,
   flags: undefined,
@@ -70,9 +69,9 @@ export function addCommands(rows: Commands): () => void {
 }
 
 function addHelp(name: string): void {
-  const { helpSince, group, level, categories } = PARENTS.get(name) as Parent;
+  const { helpSince, group, categories } = PARENTS.get(name) as Parent;
   const summary = `Lists the subcommands of ${asTyped(name)}.`;
-  add(`${name}|help`, { summary, since: helpSince, group, level, categories, ...atNode(2, help) });
+  add(`${name}|help`, { summary, since: helpSince, group, categories, ...atNode(2, help) });
 }
 
 /** Looks up a command. Throws if it is unknown or has the wrong number of arguments. */

@@ -1,12 +1,11 @@
 /**
- * Holds a command at a node that has just started, until the node knows the feature level or the
+ * Holds a command at a node that has just started, until the node has loaded its data or knows the
  * other nodes. Libraries subscribe again after they reconnect, and do not repeat that after an
  * error.
  */
 
 import { poll } from "#base/clock.ts";
 import { JOINING } from "#core/contracts/interfaces/peers.ts";
-import { isUpgradeFirst, LEVEL_PENDING } from "#core/contracts/protocol/protocol.ts";
 import { errorReply } from "../resp/errors.ts";
 import type { Args, Parser } from "../resp/parser.ts";
 import { type Reply, ReplyError } from "../resp/reply.ts";
@@ -15,10 +14,10 @@ import { AWAITS_LOAD, LOADING } from "./loading.ts";
 
 const CHECK_EVERY_MS = 50;
 
-/** Whether a command was refused only because the node or its group has just started. */
+/** Whether a command was refused only because the node has just started. */
 export function isEarly(error: unknown, { server: { peers, loading } }: Client): boolean {
   if (error === AWAITS_LOAD) return loading !== undefined;
-  return error === JOINING ? peers.isJoining : isUpgradeFirst(error) && peers.isLevelPending;
+  return error === JOINING && peers.isJoining;
 }
 
 export function awaitJoining(args: Args, client: Client, following: Parser): Promise<Reply> {
@@ -47,8 +46,7 @@ export async function hold(
     // Close the connection, because a library subscribes again only after it reconnects.
     if (subscribes) client.quits = true;
     if (error === AWAITS_LOAD) return refuse(AWAITS_LOAD);
-    const { message } = error === JOINING ? JOINING : LEVEL_PENDING;
-    return refuse(new ReplyError(`${LOADING}. ${peers.requiredAction ?? message}`));
+    return refuse(new ReplyError(`${LOADING}. ${peers.requiredAction ?? JOINING.message}`));
   }
   counts.commands -= 1;
   following.putBack(args);
