@@ -143,6 +143,11 @@ export interface Proposer {
    * feature level may be about to rise.
    */
   readonly levelPending?: KvError | undefined;
+  /**
+   * The feature level whose formats this leader may write. Every follower gets this level before
+   * any later entry. It may rise at any time, and never falls.
+   */
+  readonly featureLevel: number;
   /** The disk commit that will store what is proposed now. */
   readonly nextCommit: CommitTimes;
   /** The node's monotonic clock. Use it only to measure durations. */

@@ -14,7 +14,7 @@ import type { Member } from "../../links/peer-link.ts";
 import { givesWay } from "../founding.ts";
 import { toEmpty } from "../membership/advice.ts";
 import { GroupAdmission } from "./group-admission.ts";
-import { LevelCheck } from "./level-check.ts";
+import type { LevelCheck } from "./level-check.ts";
 import type { PagingParts } from "./page-sender.ts";
 import { PositionReports } from "./position-reports.ts";
 import { NOTHING } from "./progress.ts";
@@ -32,11 +32,11 @@ export class Joining {
 
   readonly #onRemoved: (index: number) => void;
 
-  constructor(parts: PagingParts, onRemoved: (index: number) => void) {
+  constructor(parts: PagingParts, level: LevelCheck, onRemoved: (index: number) => void) {
     this.#onRemoved = onRemoved;
     this.#parts = parts;
     this.admission = new GroupAdmission(parts);
-    this.#level = new LevelCheck(parts);
+    this.#level = level;
     this.#positions = new PositionReports(parts);
   }
 

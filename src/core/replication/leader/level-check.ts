@@ -20,8 +20,12 @@ export class LevelCheck {
   /** The followers that have joined, by index. */
   readonly #joined = new Map<number, Joined>();
 
+  /** The level that all joined followers have been sent, and that entries may therefore use. */
+  sent: number;
+
   constructor(parts: LeaderParts) {
     this.#parts = parts;
+    this.sent = parts.links.builds.featureLevel;
     parts.links.builds.joined(parts.clock);
   }
 
@@ -60,5 +64,6 @@ export class LevelCheck {
         links.peers[index]?.send({ type: "level", group, epoch: leadership.epoch, featureLevel });
       }
     }
+    this.sent = featureLevel;
   }
 }

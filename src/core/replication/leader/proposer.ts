@@ -24,6 +24,7 @@ import { assertRule } from "../assert-rule.ts";
 import { GroupMemory } from "./group-memory.ts";
 import { Handover } from "./handover.ts";
 import { type IndeterminateReason, indeterminate } from "./indeterminate.ts";
+import type { LevelCheck } from "./level-check.ts";
 import type { PendingWrite } from "./pending-writes.ts";
 import { QuorumChange } from "./quorum-change.ts";
 import { Reads } from "./reads.ts";
@@ -47,14 +48,16 @@ export class LeaderProposer implements Proposer {
   readonly handover: Handover;
   observer: ChangeObserver | undefined;
   readonly #parts: SendingParts;
+  readonly #level: LevelCheck;
   /** The clock of all deadlines. */
   readonly #timeouts: LongWork["sharedClock"];
   /** How many batches are waiting for their outcome. */
   #writes = 0;
   #cancelTimeoutCheck: Cancel | undefined;
 
-  constructor(parts: SendingParts) {
+  constructor(parts: SendingParts, level: LevelCheck) {
     this.#parts = parts;
+    this.#level = level;
     const { leader, clock, leadership } = parts;
     this.#timeouts = clock.longWork.sharedClock;
     this.replica = leadership.replica;
@@ -143,6 +146,10 @@ export class LeaderProposer implements Proposer {
   get levelPending(): KvError | undefined {
     const { links, clock } = this.#parts;
     return links.builds.isLevelPending(clock) ? LEVEL_PENDING : undefined;
+  }
+
+  get featureLevel(): number {
+    return this.#level.sent;
   }
 
   get workBytesMax(): number {

@@ -4,6 +4,7 @@ import { KvError, refusal } from "#base/errors.ts";
 import type { MemoryPressure } from "#core/contracts/api/memory.ts";
 import type { Engine } from "#core/contracts/interfaces/engine.ts";
 import type { Proposer, Waiter } from "#core/contracts/interfaces/proposer.ts";
+import { FEATURE_LEVEL_MAX } from "#core/contracts/protocol/protocol.ts";
 import type { Operation } from "#core/contracts/requests/operations.ts";
 import type { Transaction, TransactionAnswer } from "#core/contracts/requests/transaction.ts";
 import { createEngine } from "#core/engine/engine.ts";
@@ -20,6 +21,7 @@ export const DEADLINE_MS = 5_000;
 export class ManualLeader implements Proposer {
   isSingle = false;
   showsUnstored = false;
+  featureLevel = FEATURE_LEVEL_MAX;
   readonly isBacklogged = false;
   readonly replica: Replica;
   readonly epoch = 2;
