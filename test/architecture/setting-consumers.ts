@@ -13,10 +13,10 @@ import type { MetricsOptions } from "#server/http/metrics/metrics.ts";
 import type { AppOptions } from "#server/http/parts.ts";
 import type { ListenOptions } from "#server/http/server/server.ts";
 import type { RedisListenerOptions } from "#server/redis/connection/listener.ts";
+import type { DiscoveryOptions } from "#server/redis/discovery/discovery.ts";
+import type { endpointOf } from "#server/redis/discovery/endpoint.ts";
 import type { NotifierParts } from "#server/redis/pubsub/notifier.ts";
 import type { ScriptsParts } from "#server/redis/scripts/scripts.ts";
-import type { DiscoveryOptions } from "#server/redis/sentinel/discovery.ts";
-import type { endpointOf } from "#server/redis/sentinel/endpoint.ts";
 
 /** The fields that are not optional. Only for those is a missing value a type error. */
 type Needs<Options> = Options extends unknown

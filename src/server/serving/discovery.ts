@@ -2,7 +2,7 @@
 import { votersOf } from "#core/entries/group/membership.ts";
 import type { Group } from "#core/replication/group/group.ts";
 import type { Node } from "#core/replication/node/node.ts";
-import { Discovery, type DiscoveryOptions, type Standing } from "../redis/sentinel/discovery.ts";
+import { Discovery, type DiscoveryOptions, type Standing } from "../redis/discovery/discovery.ts";
 
 type Parts = Pick<
   DiscoveryOptions,

@@ -10,12 +10,12 @@ import type { KvService, WriteMeter } from "#core/contracts/interfaces/service.t
 import type { SlowLog } from "#core/contracts/requests/slow-log.ts";
 import type { ReplicaSettings, SecuritySettings } from "../../config/settings.ts";
 import type { Access } from "../../security/access.ts";
+import type { Discovery } from "../discovery/discovery.ts";
 import type { Libraries } from "../functions/libraries.ts";
 import type { Channels } from "../pubsub/channels.ts";
 import type { Notifier } from "../pubsub/notifier.ts";
 import type { Args } from "../resp/parser.ts";
 import type { Scripts } from "../scripts/scripts.ts";
-import type { Discovery } from "../sentinel/discovery.ts";
 import type { Tracking } from "../tracking/tracking.ts";
 import type { Counts } from "./counts.ts";
 import type { Cursors } from "./cursors.ts";

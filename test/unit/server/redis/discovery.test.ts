@@ -8,8 +8,8 @@ import { groupDirectory, type PeerDirectory } from "#core/routing/peers/director
 import { Mesh } from "#core/routing/peers/mesh.ts";
 import { parseRedisAddress } from "#server/config/address.ts";
 import { commandOf } from "#server/redis/commands/table/table.ts";
+import { type Endpoint, endpointOf } from "#server/redis/discovery/endpoint.ts";
 import { errorReply } from "#server/redis/resp/errors.ts";
-import { type Endpoint, endpointOf } from "#server/redis/sentinel/endpoint.ts";
 import type { Client, NodeCommand } from "#server/redis/session/client.ts";
 import { createDiscovery } from "#server/serving/discovery.ts";
 import { KeptStorages } from "../../../support/in-process/kept-storages.ts";

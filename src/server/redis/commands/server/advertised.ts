@@ -1,8 +1,8 @@
 /** Checks that a client can use the Redis addresses that discovery names. */
 
 import { named } from "#base/text/terms.ts";
+import type { Endpoint } from "../../discovery/endpoint.ts";
 import { fail } from "../../resp/reply.ts";
-import type { Endpoint } from "../../sentinel/endpoint.ts";
 import type { Client } from "../../session/client.ts";
 
 /** A loopback address, or the path of the Unix socket. */

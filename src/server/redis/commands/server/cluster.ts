@@ -1,10 +1,12 @@
 /**
  * The commands with which a group passes for a Redis Cluster of one shard. Only a node with
- * REDIS_DISCOVERY=cluster has them; see ../../sentinel/DESIGN.md.
+ * REDIS_DISCOVERY=cluster has them; see ../../discovery/DESIGN.md.
  */
 
 import { HASH_SLOTS, hashSlotOf } from "#base/keyspace/hash-slot.ts";
 import { generationOf } from "#core/entries/formats/epoch.ts";
+import { type Endpoint, idOf } from "../../discovery/endpoint.ts";
+import type { Shard, ShardNode } from "../../discovery/shard.ts";
 import type { Args } from "../../resp/parser.ts";
 import {
   array,
@@ -16,8 +18,6 @@ import {
   ReplyError,
   verbatim,
 } from "../../resp/reply.ts";
-import { type Endpoint, idOf } from "../../sentinel/endpoint.ts";
-import type { Shard, ShardNode } from "../../sentinel/shard.ts";
 import type { Client, Commands } from "../../session/client.ts";
 import { atNode, inGroup } from "../toolkit/shapes.ts";
 import { checkReaches, ownEndpoint, reaches } from "./advertised.ts";

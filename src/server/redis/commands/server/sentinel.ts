@@ -1,10 +1,10 @@
-/** The commands with which clients in Sentinel mode find a node; see ../../sentinel/DESIGN.md. */
+/** The commands with which clients in Sentinel mode find a node; see ../../discovery/DESIGN.md. */
 
 import { named } from "#base/text/terms.ts";
 import { isConfined } from "../../../security/scope.ts";
+import { type Endpoint, idOf } from "../../discovery/endpoint.ts";
 import type { Args } from "../../resp/parser.ts";
 import { array, bulk, fail, integer, map, nil, type Reply, ReplyError } from "../../resp/reply.ts";
-import { type Endpoint, idOf } from "../../sentinel/endpoint.ts";
 import type { Client } from "../../session/client.ts";
 import { atNode, inGroup } from "../toolkit/shapes.ts";
 import { checkReaches, ownEndpoint, reaches } from "./advertised.ts";
