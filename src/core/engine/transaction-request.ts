@@ -285,11 +285,10 @@ export class TransactionRequest implements Request {
 
   #unwritten({ acks, required }: RequestOutcome): TransactionAnswer {
     const leader = this.#leader;
-    const { holdersOf } = this.#transaction;
     return {
       version: null,
       results: this.#results,
-      acks: holdersOf === undefined ? acks : leader.holdersOf(holdersOf),
+      acks,
       required,
       span: { from: this.#from, to: { epoch: leader.epoch, sequence: leader.sequence } },
     };

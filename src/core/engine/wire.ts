@@ -94,7 +94,8 @@ export const TRANSACTION: Codec<Transaction> = {
     );
     to.flag(transaction.valuesOnly === true);
     OPTIONAL_COUNT.write(to, transaction.bytesMax);
-    OPTIONAL_COUNT.write(to, transaction.holdersOf);
+    // This flag is unused, but it is part of the format of feature level 7.
+    to.flag(false);
     if (partition !== undefined) to.count(partition);
     if (client !== undefined) to.count(client);
     if (attempt === undefined) return;
@@ -108,15 +109,17 @@ export const TRANSACTION: Codec<Transaction> = {
     const once = ONCE.read(from);
     const is = from.byte();
     if (is >= 2 * IS.client) throw new FrameError("a flag is unknown");
+    const valuesOnly = from.flag() || undefined;
+    const bytesMax = OPTIONAL_COUNT.read(from);
+    if (from.flag()) throw new FrameError("an unused flag is set");
     return {
       conditions,
       operations,
       once,
       unversioned: (is & IS.unversioned) !== 0,
       shared: (is & IS.shared) !== 0 || undefined,
-      valuesOnly: from.flag() || undefined,
-      bytesMax: OPTIONAL_COUNT.read(from),
-      holdersOf: OPTIONAL_COUNT.read(from),
+      valuesOnly,
+      bytesMax,
       partition: is & IS.partition ? from.count() : undefined,
       client: is & IS.client ? from.count() : undefined,
       attempt:

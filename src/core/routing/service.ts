@@ -68,7 +68,6 @@ const REPEATS: Required<LeaderCall<Transaction, TransactionAnswer>>["repeats"] =
     unversioned: it.unversioned,
     valuesOnly: it.valuesOnly,
     bytesMax: it.bytesMax,
-    holdersOf: it.holdersOf,
     partition: it.partition,
     shared: it.shared,
     client: it.client,

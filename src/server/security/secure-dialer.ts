@@ -163,7 +163,5 @@ async function shakeHands(
 
 /** Whether the peer knows the secret, but not the address at which it was dialed. */
 function isOtherAddress(body: string): boolean {
-  const error = errorIn(attempt(() => JSON.parse(body)));
-  // Release 0.8 sends no `target`, so its error is recognized by its message.
-  return error?.details.target !== undefined || body.includes("The proof was made for ");
+  return errorIn(attempt(() => JSON.parse(body)))?.details.target !== undefined;
 }

@@ -3,8 +3,7 @@
  * name the same request.
  *
  * The record of a request's outcome is stored under the spelling that was sent, and looked up under
- * both spellings. Records from earlier releases are stored in the same way, so a retry finds them
- * too.
+ * both spellings.
  */
 
 /** A request's idempotency key. */

@@ -51,7 +51,7 @@ export const COUNTER_HANDLERS: Handlers<CounterOperation> = {
       read(from) {
         const key = KEY.read(from);
         const by = INTEGER_TEXT.read(from);
-        // The flag is unused, but release 0.8 sends and expects it.
+        // The flag is unused, but it is part of the format of feature level 7.
         from.flag();
         return { do: "increment", key, by };
       },

@@ -1,7 +1,7 @@
 /** Entity tags, the headers that compare them (RFC 9110, 13.1), and idempotency keys. */
 
 import { sha256Prefix } from "#base/encoding/hash.ts";
-import { toOldOperation } from "#core/contracts/legacy/old-operations.ts";
+import { toFingerprintForm } from "#core/contracts/requests/fingerprint-form.ts";
 import { parseRequestId, type RequestId } from "#core/contracts/requests/idempotency-key.ts";
 import type { Condition, Transaction } from "#core/contracts/requests/transaction.ts";
 import { errorAnswer, READS } from "../response/answers.ts";
@@ -121,9 +121,7 @@ export function onceOf(
 ): Transaction {
   const given = request.headers.get(IDEMPOTENCY_KEY);
   if (given === null) return transaction;
-  // Hash the operations in their old format, so that a retry has the same fingerprint after an
-  // upgrade.
-  const operations = transaction.operations.map(toOldOperation);
+  const operations = transaction.operations.map(toFingerprintForm);
   const fingerprint =
     mark + sha256Prefix(JSON.stringify({ ...transaction, operations })).toString(36);
   return { ...transaction, once: { ...requestIdOf(given), fingerprint } };

@@ -67,9 +67,8 @@ function withoutEscapes(text: string): string {
 export function splitAclWords(line: string, place: string): string[] {
   const words = line.match(/[^ \t\r](?:[^ ]*[^ \t\r])?/g) ?? [];
   const [keyword = "", name = "", ...rules] = words;
-  // Release 0.8 parsed an `aclfile` like redis.conf, with quotes and tabs. A line that makes sense
-  // only in that syntax is still parsed that way. This matters most for a line that restricts the
-  // default user.
+  // A line that makes sense only with the quotes and tabs of redis.conf is parsed in that syntax.
+  // Otherwise a line that is meant to restrict the default user would leave that user open.
   const isConfiguration =
     `${keyword}${name}`.includes("\t") ||
     /^["']default["']$/.test(name) ||

@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import fc from "fast-check";
 import { ByteReader, ByteWriter, type Codec, FrameError } from "#base/encoding/codec.ts";
-import { toOldOperation } from "#core/contracts/legacy/old-operations.ts";
+import { toFingerprintForm } from "#core/contracts/requests/fingerprint-form.ts";
 import type { Operation } from "#core/contracts/requests/operations.ts";
 import type { Transaction, TransactionAnswer } from "#core/contracts/requests/transaction.ts";
 import { OPERATION_NAMES } from "#core/engine/operations/table.ts";
@@ -78,7 +78,6 @@ const TRANSACTION_EXAMPLE: Transaction = {
   unversioned: true,
   valuesOnly: true,
   bytesMax: 1_000,
-  holdersOf: 3,
   partition: 0,
   shared: true,
 };
@@ -110,9 +109,11 @@ test("every operation and every field of a transaction and its answer cross the 
   expect(ANSWER.read(new ByteReader(encode(ANSWER, ANSWER_EXAMPLE)))).toEqual(ANSWER_EXAMPLE);
 });
 
-test("a stream's history keeps its old spelling in a fingerprint", () => {
+test("a stream's history keeps its stored spelling in a fingerprint", () => {
   const load = TRANSACTION_EXAMPLE.operations.find((it) => it.do === "load") as Operation;
-  expect(JSON.stringify(toOldOperation(load))).toEndWith('true,"lastId":"a5a0,7,a3a0","ttlMs":5}');
+  expect(JSON.stringify(toFingerprintForm(load))).toEndWith(
+    'true,"lastId":"a5a0,7,a3a0","ttlMs":5}',
+  );
 });
 
 test("a damaged transaction is either rejected as a frame, or runs without a fault", async () => {

@@ -305,7 +305,7 @@ test.each([
   ["# it's a comment\r\n\t user a  on\t >p\tq", "p\tq"],
   ["user a on >plum\r", "plum"],
   ["user a on >à", "\xc3\xa0"],
-  // Redis refuses these, but release 0.8 accepted them.
+  // Redis refuses these, which have the syntax of redis.conf.
   ['user a on ">two plums"', "two plums"],
   ["user\ta\ton\t>plum", "plum"],
 ])("%j in an aclfile sets the password %j", (start, password) => {

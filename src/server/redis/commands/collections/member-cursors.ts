@@ -33,15 +33,12 @@ export function pageAtCursor(collection: Collection, cursor: number, count: numb
   if (cursor > 0 && given === 0) return pageOf(collection, slot, limit);
 
   const checksum = Bun.hash.crc32(collection.id);
-  // Release 0.9 uses all bits from 30 on for its stamp, and starts pages at any slot.
-  const formerStamp = SLOTS * (1 + (checksum % 2 ** 20));
-  const stamp = formerStamp - (formerStamp % 2 ** 32) + SLOTS;
+  // The stamp leaves bit 31 clear and sets bit 30, so that the cursor's low 32 bits are positive.
+  const stamp = 2 ** 32 * ((1 + (checksum % 2 ** 20)) >> 2) + SLOTS;
   const offset = (checksum >>> 20) % SLOT_STEP;
   const startOf = (at: number) => at - ((at + offset) % SLOT_STEP);
   const isCurrent = (given === stamp || given === SLOTS) && startOf(slot) === slot;
-  if (cursor > 0 && !isCurrent && given !== formerStamp) {
-    return pageOf(collection, 0, PAGE_SIZE_MAX);
-  }
+  if (cursor > 0 && !isCurrent) return pageOf(collection, 0, PAGE_SIZE_MAX);
   const page = pageOf(collection, slot, limit, startOf);
   return { ...page, cursor: page.cursor === 0 ? 0 : stamp + page.cursor };
 }

@@ -37,7 +37,6 @@ const transaction: fc.Arbitrary<Transaction> = fc.record({
   once: maybe(fc.record({ idempotencyKey: fc.string({ maxLength: 3 }), fingerprint: text })),
   unversioned: fc.boolean(),
   bytesMax: maybe(count),
-  holdersOf: maybe(count),
   partition: maybe(count),
 });
 

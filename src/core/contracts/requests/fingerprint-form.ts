@@ -1,22 +1,20 @@
 /**
- * Operations in the form of release 0.2. The stored fingerprints of idempotency keys are computed
- * from this form, so it must never change. Values are JSON text with a flag for base64.
+ * The form in which operations enter the fingerprint of a request with an idempotency key.
+ * Fingerprints are stored, and a retry after an upgrade must have the same one, so this form must
+ * never change. Values are JSON text with a flag for base64.
  */
 
 import type { JsonValue } from "#base/encoding/value-bytes.ts";
 import type { LoadedHistory } from "../../entries/collections/stream-history.ts";
 import { toJson } from "../../entries/formats/value.ts";
-import type { Operation } from "../requests/operations.ts";
+import type { Operation } from "./operations.ts";
 
 type WithJson<T> = T extends { readonly value: string } ? Omit<T, "type"> & JsonValue : T;
 
-type OldOperation = WithJson<Exclude<Operation, { readonly do: "increment" | "compare" }>>;
+type FingerprintForm = WithJson<Exclude<Operation, { readonly do: "increment" | "compare" }>>;
 
-/**
- * Converts an operation to the form of release 0.2. Keep the order of the fields, because it is
- * part of a request's fingerprint.
- */
-export function toOldOperation(operation: Operation): OldOperation {
+/** Keep the order of the fields, because it is part of the fingerprint. */
+export function toFingerprintForm(operation: Operation): FingerprintForm {
   const { key } = operation;
   switch (operation.do) {
     case "put": {
@@ -32,13 +30,13 @@ export function toOldOperation(operation: Operation): OldOperation {
       return { do: "add", key, by: Number(operation.by) };
     case "load": {
       const { history, ttlMs, ...load } = operation;
-      return { ...load, lastId: history && toOldHistory(history), ttlMs } as OldOperation;
+      return { ...load, lastId: history && historyText(history), ttlMs } as FingerprintForm;
     }
     default:
-      return operation as OldOperation;
+      return operation as FingerprintForm;
   }
 }
 
-function toOldHistory({ lastId, entriesAdded, maxDeletedId }: LoadedHistory): string {
+function historyText({ lastId, entriesAdded, maxDeletedId }: LoadedHistory): string {
   return entriesAdded === undefined ? lastId : `${lastId},${entriesAdded},${maxDeletedId}`;
 }
