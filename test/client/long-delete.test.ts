@@ -1,4 +1,4 @@
-/** How the client and the CLI read a prefix delete that is long, fails or is not supported. */
+/** How the client and the CLI read a prefix delete that is long or fails. */
 import { expect, test } from "bun:test";
 import { EXIT } from "#base/process/exit-code.ts";
 import { connect } from "#tools/client/connect.ts";
@@ -8,7 +8,6 @@ import { startScriptedNode } from "../support/stand-ins/scripted-node.ts";
 
 const PROGRESS = '{"deleted":1000}\n{"deleted":2000}\n';
 const INTERRUPTED = { error: "interrupted", message: "It stopped.", outcome: "indeterminate" };
-const NO_KEY = { error: "invalid_request", message: "The key is missing.", field: "key" };
 
 function lines(text: string): Response {
   return new Response(text, { headers: { "content-type": "application/x-ndjson" } });
@@ -25,12 +24,10 @@ test("the client reports the progress, and returns the total", async () => {
 test.each([
   ["an error", () => lines(`${PROGRESS}${JSON.stringify(INTERRUPTED)}\n`), "interrupted"],
   ["no total", () => lines(PROGRESS), "unreachable"],
-  ["an older node", () => Response.json(NO_KEY, { status: 400 }), "upgrade_first"],
 ])("a response with %s is no success", async (_name, respond, code) => {
   const node = startScriptedNode((call) => (call.startsWith("DELETE") ? respond() : undefined));
-  const isRefused = code === "upgrade_first";
-  const outcome = isRefused ? "refused" : "indeterminate";
+  const outcome = "indeterminate";
   expect(await errorOf(connect(node.url).deletePrefix("a"))).toMatchObject({ code, outcome });
   const ended = await runKvnode(["delete", "--prefix", "a", "--yes", "--node", node.url]);
-  expect(ended).toMatchObject({ code: isRefused ? EXIT.no : EXIT.indeterminate, stdout: "" });
+  expect(ended).toMatchObject({ code: EXIT.indeterminate, stdout: "" });
 });

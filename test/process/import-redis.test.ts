@@ -212,7 +212,7 @@ describe.if(has("redis-server"))("an import from Redis", () => {
     await redis.call("function", "load", library);
     const { stderr } = await run(urlOf(port, "6").replace("redis", "valkey"));
     await redis.call("function", "flush");
-    expect(stderr).toMatch(/could not load 1 function library \(shop\).*older kvnode/);
+    expect(stderr).toMatch(/could not load 1 function library \(shop\)/);
     expect(stderr).toContain("Database 6 of Redis goes to database 0 of kvnode; use --db 6");
   });
 

@@ -101,23 +101,25 @@ export class Client {
 
   /** Writes a JSON value, or raw bytes given as a Uint8Array. */
   async put(key: Bytes, value: unknown, options: PutOptions = {}): Promise<Written> {
-    const operation = { put: key, value, ttl: options.ttl };
-    const change = async () => {
-      const { results, version, ...confirmed } = await this.#change(operation, options);
-      return { ...namesOf(results), version: version as string, ...confirmed };
-    };
-    if (options.ttl !== undefined || isBytes(value)) return await change();
-    const write = { method: "PUT", path: pathOfKey(key), body: bodyOf({ value }) } as const;
-    return await this.#changeOrWrite(write, options, change);
+    const { ttl } = options;
+    if (isUnguarded(options) && ttl === undefined && !isBytes(value)) {
+      const body = bodyOf({ value });
+      return await this.#requests.send({ method: "PUT", path: pathOfKey(key), body });
+    }
+    const { results, version, ...confirmed } = await this.#change(
+      { put: key, value, ttl },
+      options,
+    );
+    return { ...namesOf(results), version: version as string, ...confirmed };
   }
 
   /** Deletes a key. */
   async delete(key: Bytes, options: KeyOptions = {}): Promise<Deleted> {
-    const change = async () => {
-      const { results, version, ...confirmed } = await this.#change({ delete: key }, options);
-      return { ...namesOf(results), version, existed: results[0]?.existed === true, ...confirmed };
-    };
-    return await this.#changeOrWrite({ method: "DELETE", path: pathOfKey(key) }, options, change);
+    if (isUnguarded(options)) {
+      return await this.#requests.send({ method: "DELETE", path: pathOfKey(key) });
+    }
+    const { results, version, ...confirmed } = await this.#change({ delete: key }, options);
+    return { ...namesOf(results), version, existed: results[0]?.existed === true, ...confirmed };
   }
 
   /** Atomically adds an integer to the stored number. A missing key counts as 0. */
@@ -250,28 +252,11 @@ export class Client {
       preconditions === undefined ? [] : [{ key: keyOf(operation), ...preconditions }];
     return this.batch({ if: conditions, do: [operation] }, options);
   }
+}
 
-  /**
-   * Without preconditions, falls back to a plain write, which also works during a rolling upgrade.
-   * Such a write cannot be deduplicated, so it is sent only once.
-   */
-  async #changeOrWrite<Done>(
-    write: NodeRequest,
-    options: KeyOptions,
-    change: () => Promise<Done>,
-  ): Promise<Done> {
-    const idempotencyKey = idempotencyKeyOf(options);
-    if (options.if !== undefined || typeof idempotencyKey === "string") return await change();
-    if (idempotencyKey === undefined) {
-      try {
-        return await change();
-      } catch (error) {
-        const isTooNew = error instanceof KvnodeError && error.code === "upgrade_first";
-        if (!isTooNew || error.outcome !== "refused") throw error;
-      }
-    }
-    return await this.#requests.send(write);
-  }
+/** Whether a plain PUT or DELETE will do, which costs a node less than a batch. */
+function isUnguarded(options: KeyOptions): boolean {
+  return options.if === undefined && idempotencyKeyOf(options) === null;
 }
 
 /**

@@ -10,7 +10,6 @@ import { inDatabase } from "#base/keyspace/databases.ts";
 import { isTransient, KvnodeError } from "./errors.ts";
 import type { Answer } from "./exchange.ts";
 import { withEncodedKey } from "./keys.ts";
-import { explainRefusal } from "./legacy/older-nodes.ts";
 import { type ClientRequest, isRepeatable, type Nodes } from "./nodes.ts";
 import { Rounds } from "./rounds.ts";
 import type { Bytes } from "./types.ts";
@@ -98,10 +97,8 @@ export class Requests {
         const answer = await nodes.request(node, { ...asked, path }, limitMs);
         if (asked.method !== undefined) nodes.prefer(node);
         return answer;
-      } catch (thrown) {
-        if (!(thrown instanceof KvnodeError)) throw thrown;
-        const fetchStatus = () => nodes.request(node, { path: "/status" }, attemptMs);
-        const error = await explainRefusal(thrown, { node, path }, fetchStatus);
+      } catch (error) {
+        if (!(error instanceof KvnodeError)) throw error;
         const isDoubt = error.outcome === "indeterminate";
         if (isDoubt) onDoubt?.();
         const isOpen = nodes.refused(node, error) && isTransient(error);

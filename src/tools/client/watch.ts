@@ -119,8 +119,8 @@ export async function* followWatch(
     try {
       for await (const event of source.eventsAt(node, token)) {
         endMs = NEVER;
-        // Also report `catching-up` on every new connection and before a `reset`, because older
-        // nodes do not send it in those cases.
+        // Also report `catching-up` on every new connection and before a `reset`, because a gap
+        // starts there without that event.
         if (!isConnected || event.event === "catching-up" || event.event === "reset") {
           yield* openGap();
         }

@@ -57,7 +57,7 @@ export function watch(parts: HttpParts) {
 }
 
 function eventText(event: WatchEvent): string {
-  // No id: older clients skip such an event, but would take an unknown one with an id for a change.
+  // No id, because the event does not move the client's position.
   if (event.type === "catching-up") return "event: catching-up\ndata: {}\n\n";
   const [name, data] = event.type === "changes" ? changesOf(event.entries) : [event.type, "{}"];
   return `event: ${name}\nid: ${event.token}\ndata: ${data}\n\n`;

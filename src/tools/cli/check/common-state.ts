@@ -25,8 +25,6 @@ export async function inCommonState<R extends Replica>(
 
 async function findCommonState(replicas: readonly Replica[]): Promise<KeysDigest | undefined> {
   const all = replicas.flatMap(({ states }) => states ?? []);
-  // A node of an earlier release reports only one state.
-  if (all.length < replicas.length) return undefined;
   for (let waitedMs = 0; ; waitedMs += POLL_MS) {
     for (const [digest, keys] of all[0]?.seen ?? []) {
       if (all.every(({ seen }) => seen.has(digest))) return { keys, digest };

@@ -7,10 +7,10 @@ import { inDatabase } from "#base/keyspace/databases.ts";
 import { CommandError, EXIT } from "#base/process/exit-code.ts";
 import type { KeysDigest } from "#core/contracts/interfaces/service.ts";
 import type { Reply } from "../../client/exchange.ts";
-import { pathWith, type Query } from "../../client/keys.ts";
+import { pathWith } from "../../client/keys.ts";
 import { colors, count, Progress, printable, printLine, showKey } from "../io/output.ts";
 import { asFailure } from "../nodes/errors.ts";
-import type { CommandRequest, NodeClient } from "../nodes/node-client.ts";
+import type { NodeClient } from "../nodes/node-client.ts";
 import { refusal } from "../nodes/replies.ts";
 import { pollUntil } from "../nodes/retry.ts";
 import { compareDumps, type Differences, type DumpPart, partsOf } from "./dumps.ts";
@@ -34,7 +34,7 @@ export interface Replica {
   readonly isSilent?: true;
   /** The node responds, but is loading its data or has too many requests. */
   readonly isBusy?: boolean | undefined;
-  /** The replica's successive digests. Set if its node streams a new one as writes change it. */
+  /** The replica's successive digests. Its node streams a new one as writes change it. */
   readonly states?: States | undefined;
 }
 
@@ -71,8 +71,7 @@ export class Digests {
     if (typeof digest !== "string") {
       return { client, partition, problem: `${node} did not return a digest.` };
     }
-    const later = states.seen.size > 0 ? states : undefined;
-    return { client, partition, keys, digest, otherDatabases, states: later };
+    return { client, partition, keys, digest, otherDatabases, states };
   }
 }
 
@@ -81,7 +80,7 @@ export class Digests {
  * stream of digests from the start, because a second request would make the node read all its data
  * again.
  */
-async function firstDigest(
+function firstDigest(
   client: NodeClient,
   { seen, request: { signal } }: States,
   { partition, onProgress }: Pick<Replica, "partition"> & { onProgress(percent: number): void },
@@ -93,13 +92,9 @@ async function firstDigest(
     seen.set(body.digest, body.keys);
     first.resolve({ status: 200, ok: true, text, body });
   };
-  const ask = (query: Query, more?: Pick<CommandRequest, "onLine" | "signal">) => {
-    const path = pathWith("/digest", { partition, ...query });
-    return client.request({ path, isLong: true, onProgress, ...more }).catch(asFailure);
-  };
-  const reply = await Promise.race([first.promise, ask({ follow: true }, { onLine, signal })]);
-  // Earlier releases refuse `follow` with a 400, so ask again without it.
-  return reply instanceof CommandError || reply.status !== 400 ? reply : ask({});
+  const path = pathWith("/digest", { partition, follow: true });
+  const reply = client.request({ path, isLong: true, onProgress, onLine, signal });
+  return Promise.race([first.promise, reply.catch(asFailure)]);
 }
 
 /** What a table shows for a replica without a digest. */

@@ -53,7 +53,7 @@ export function addCheck(program: Command): void {
       "Compares the digests of all nodes, even without a leader, and waits briefly for " +
         "replication to catch up. If they still differ, it compares every key with the leader " +
         "(or the most up-to-date node) and lists missing, extra and stale keys. Clients " +
-        "may write meanwhile, unless a node runs 0.6. In a partitioned cluster, it gets the " +
+        "may write meanwhile. In a partitioned cluster, it gets the " +
         "placement from the controller or any worker and compares the replicas of each partition.",
     )
     .addOption(waitOption("how long to wait for the nodes to respond and converge", "5s"))

@@ -5,14 +5,14 @@ import type { Command } from "commander";
 import { CommandError, UsageError } from "#base/process/exit-code.ts";
 import { kvnode } from "#base/text/terms.ts";
 import { count, size } from "#base/text/words.ts";
-import type { Answer, Reply } from "../../client/exchange.ts";
+import type { Reply } from "../../client/exchange.ts";
 import { pathWith } from "../../client/keys.ts";
 import { Progress, printable, printJson, printLine, showKey } from "../io/output.ts";
 import { selectedDatabase } from "../nodes/database.ts";
 import { IndeterminateError } from "../nodes/errors.ts";
 import { keyPath, type NodeClient } from "../nodes/node-client.ts";
 import { requestAtLeader } from "../nodes/reach.ts";
-import { errorOfReply } from "../nodes/replies.ts";
+import { refusal } from "../nodes/replies.ts";
 import {
   addKeyOptions,
   clientOf,
@@ -21,7 +21,7 @@ import {
 } from "../options/client-options.ts";
 import {
   confirmation,
-  hasWriteOptions,
+  guardOf,
   headersOf,
   idempotencyKeyOption,
   ifVersionOption,
@@ -68,7 +68,7 @@ function run(key: string | undefined, options: DeleteOptions): Promise<void> {
     if (!isPrefix) throw new UsageError("The key is missing: specify a key, or --prefix.");
     if (options.keyEncoding)
       throw new UsageError("--key-encoding applies to one key: omit it for a prefix.");
-    if (!hasWriteOptions(options)) return deletePrefix(options);
+    if ((options.ifVersion ?? options.idempotencyKey) === undefined) return deletePrefix(options);
     throw new UsageError(
       "--if-version and --idempotency-key apply to one key: omit them for a prefix.",
     );
@@ -81,29 +81,12 @@ function run(key: string | undefined, options: DeleteOptions): Promise<void> {
 }
 
 async function remove(key: string, options: DeleteOptions): Promise<void> {
-  const path = keyPath(key, { keyEncoding: options.keyEncoding });
-  const answer = await (hasWriteOptions(options)
-    ? removeInBatch(key, options)
-    : sendWrite(options, { method: "DELETE", path }, key));
+  const headers = headersOf(options);
+  const path = keyPath(key, { keyEncoding: options.keyEncoding, ...guardOf(headers) });
+  const answer = await sendWrite(options, { method: "DELETE", path, headers }, key);
   if (answer.existed === false) throw new CommandError(`There was no key ${showKey(key)}.`);
   if (options.json) return;
   printLine(`${showKey(key)} deleted  version ${answer.version}, ${confirmation(answer)}`);
-}
-
-/**
- * Sends the delete as a batch. An older node would ignore the preconditions of a DELETE and delete
- * anyway, whereas it rejects a batch.
- */
-function removeInBatch(key: string, options: DeleteOptions): Promise<Answer> {
-  const { ifVersion: version, idempotencyKey } = options;
-  const body = { if: version === undefined ? [] : [{ key, version }], do: [{ delete: key }] };
-  const headers = headersOf({ idempotencyKey });
-  const path = pathWith("/batch", { keyEncoding: options.keyEncoding });
-  const request = { method: "POST", path, body, headers } as const;
-  // Convert the batch's response to the format of `DELETE /kv/{key}`.
-  return sendWrite(options, request, key, ({ version, results, acks, required, node }) => {
-    return { key, version, existed: (results as Answer[])[0]?.existed, acks, required, node };
-  });
 }
 
 async function deletePrefix(options: DeleteOptions): Promise<void> {
@@ -127,7 +110,7 @@ async function deletePrefix(options: DeleteOptions): Promise<void> {
   const path = pathWith("/kv", { prefix, all: options.all, progress: true });
   const reply = await send(client, path, progress);
   if (json) printLine(reply.ok ? `{"deleted":${reply.body.deleted}}` : reply.text.trim());
-  if (!reply.ok) throw errorOfReply(reply, path);
+  if (!reply.ok) throw refusal(reply);
   if (!json) printLine(`Deleted ${count(Number(reply.body.deleted), "key")}${which}.`);
 }
 

@@ -12,7 +12,7 @@ import { addKeyOptions, type KeyOptions, keyEncodingOption } from "../options/cl
 import {
   confirmation,
   durationOption,
-  hasWriteOptions,
+  guardOf,
   headersOf,
   idempotencyKeyOption,
   ifVersionOption,
@@ -67,8 +67,9 @@ export function addPut(program: Command): void {
 
 async function put(key: string, value: string, options: PutOptions): Promise<void> {
   const { raw, ttl, keyEncoding } = options;
-  const path = keyPath(key, { ...(raw && { raw: "", ttl: ttlText(ttl) }), keyEncoding });
   const headers = headersOf(options);
+  const asRaw = raw && { raw: "", ttl: ttlText(ttl) };
+  const path = keyPath(key, { ...asRaw, keyEncoding, ...guardOf(headers) });
   const { body, shown } = await bodyOf(value, options);
   const answer = await sendWrite(options, { method: "PUT", path, body, headers }, key);
   if (options.json) return;
@@ -90,9 +91,8 @@ async function bodyOf(value: string, options: PutOptions) {
   }
   const typed = input === undefined ? value : textOf(input, nameOfInput(value));
   const text = toJsonText(typed, options);
-  // `"ttl":null` makes an older node reject the write instead of ignoring its conditions.
-  const expiry = JSON.stringify(ttlText(options.ttl) ?? null);
-  const body = `{"value":${text}${hasWriteOptions(options) ? `,"ttl":${expiry}` : ""}}`;
+  const expiry = options.ttl === undefined ? "" : `,"ttl":"${ttlText(options.ttl)}"`;
+  const body = `{"value":${text}${expiry}}`;
   return { body, shown: printable(text.length > 60 ? `${text.slice(0, 60)}…` : text) };
 }
 

@@ -10,7 +10,7 @@ import { count, Progress, printable, printJson, printLine, printNote } from "../
 import { IndeterminateError, isIndeterminate } from "../nodes/errors.ts";
 import type { NodeClient } from "../nodes/node-client.ts";
 import { requestAtLeader } from "../nodes/reach.ts";
-import { errorOfReply } from "../nodes/replies.ts";
+import { refusal } from "../nodes/replies.ts";
 import { addClientOptions, type ClientOptions, clientOf } from "../options/client-options.ts";
 import { BackupCollections, type Numbered } from "../transfer/backup-collections.ts";
 import {
@@ -98,7 +98,7 @@ async function refuseUnlessEmpty(client: NodeClient): Promise<void> {
       EXIT.unreachable,
     );
   });
-  if (!reply.ok) throw errorOfReply(reply);
+  if (!reply.ok) throw refusal(reply);
 }
 
 /** Resolves with the number of entries written. */

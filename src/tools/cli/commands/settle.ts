@@ -6,7 +6,7 @@ import { kvnode } from "#base/text/terms.ts";
 import { pathWith } from "../../client/keys.ts";
 import { printLine } from "../io/output.ts";
 import { requestAtLeader } from "../nodes/reach.ts";
-import { errorOfReply } from "../nodes/replies.ts";
+import { refusal } from "../nodes/replies.ts";
 import {
   addKeyOptions,
   asOption,
@@ -54,7 +54,7 @@ async function settle(key: string, idempotencyKey: string, options: SettleOption
   const request = { method: "POST", path, body } as const;
   const reply = await requestAtLeader(clientOf(options), request);
   if (options.json) printLine(reply.text.trim());
-  if (!reply.ok) throw errorOfReply(reply);
+  if (!reply.ok) throw refusal(reply);
   const { outcome, version } = reply.body;
   if (outcome === "void") {
     throw new CommandError("Void: the write was not applied, and never will be.");

@@ -48,8 +48,7 @@ async function slowlog(options: SlowlogOptions): Promise<void> {
   });
   if (reply.status === 404) {
     throw new CommandError(
-      `${client.url} has no slow log, because it is a controller or runs an earlier release; ` +
-        "use --node with a worker or an upgraded node.",
+      `${client.url} is a controller, which has no slow log; use --node with a worker.`,
     );
   }
   if (options.json) printLine(reply.text.trim());

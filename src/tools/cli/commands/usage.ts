@@ -8,7 +8,7 @@ import type { Usage } from "#core/contracts/api/answers.ts";
 import { pathWith, type Query } from "../../client/keys.ts";
 import { Progress, printJson, printNote, printTable, showKey } from "../io/output.ts";
 import { type NodeClient, requestKeys } from "../nodes/node-client.ts";
-import { errorOfReply } from "../nodes/replies.ts";
+import { refusal } from "../nodes/replies.ts";
 import {
   addKeyOptions,
   type ClientOptions,
@@ -80,7 +80,7 @@ export async function readUsage(client: NodeClient, query: Query): Promise<Usage
   const onProgress = (keys: number) => progress.showText(`Counted ${count(keys, "key")} so far.`);
   const request = { path: pathWith("/usage", query), isLong: true, onProgress } as const;
   const reply = await requestKeys(client, request).finally(() => progress.clear());
-  if (!reply.ok) throw errorOfReply(reply);
+  if (!reply.ok) throw refusal(reply);
   const { done: _, ...usage } = reply.body;
   return usage as unknown as Usage;
 }

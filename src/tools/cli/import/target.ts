@@ -6,7 +6,6 @@ import { kvnodeAtNode } from "#base/text/terms.ts";
 import type { DatabaseList } from "#core/contracts/api/answers.ts";
 import type { StatusAnswer, WorkerStatus } from "#core/contracts/api/status.ts";
 import { pathWith } from "../../client/keys.ts";
-import { lacksFeature } from "../../client/legacy/older-nodes.ts";
 import { NodeOrder } from "../../client/rounds.ts";
 import { selectedDatabase } from "../nodes/database.ts";
 import { DeniedError, ForbiddenError, ignoreFailure } from "../nodes/errors.ts";
@@ -90,7 +89,7 @@ export class Target {
     return this.#atLeader(async (node) => {
       const reply = await node.request({ path: "/databases" });
       // An ACL user without SELECT may not list the databases.
-      if (reply.status === 403 || lacksFeature(reply.body)) return countByScan(node);
+      if (reply.status === 403) return countByScan(node);
       if (!reply.ok) throw refusal(reply);
       const databases = reply.body.databases as DatabaseList["databases"];
       const own = databases.find(({ db }) => db === selectedDatabase());

@@ -7,7 +7,7 @@ import { pause } from "../../client/time.ts";
 import type { Deadline } from "../guard/messages.ts";
 import { keyPath, type NodeClient } from "../nodes/node-client.ts";
 import { requestAtLeader } from "../nodes/reach.ts";
-import { errorOfReply, isDenial } from "../nodes/replies.ts";
+import { isDenial, refusal } from "../nodes/replies.ts";
 import { type RetryOptions, retry } from "../nodes/retry.ts";
 import { headersOf, ttlText } from "../options/writes.ts";
 
@@ -29,9 +29,7 @@ export type FinalReply = Reply & { readonly sentMs: number };
 const FINAL: ReadonlySet<unknown> = new Set([
   "condition_failed",
   "not_found",
-  "method_not_allowed",
   "invalid_request",
-  "upgrade_first",
   "key_reused",
   "settled_void",
   "too_large",
@@ -52,7 +50,7 @@ export function sendLockRequest(
     const sentMs = performance.now();
     const reply = await requestAtLeader(client.at(node, attemptMs), sent);
     if (reply.ok || FINAL.has(reply.body.error)) return { ...reply, sentMs };
-    throw errorOfReply(reply);
+    throw refusal(reply);
   };
   return retry(nodes, attempt, options);
 }

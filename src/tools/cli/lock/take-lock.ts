@@ -5,7 +5,7 @@ import { pause } from "../../client/time.ts";
 import { printNote, showKey } from "../io/output.ts";
 import { ignoreFailure } from "../nodes/errors.ts";
 import { keyPath } from "../nodes/node-client.ts";
-import { errorOfReply } from "../nodes/replies.ts";
+import { refusal } from "../nodes/replies.ts";
 import { headersOf, ttlText } from "../options/writes.ts";
 import { type FinalReply, HeldLock, type LockTarget, sendLockRequest } from "./held-lock.ts";
 
@@ -35,7 +35,7 @@ export async function takeLock(
       continue;
     }
     const { error, value, type } = reply.body;
-    if (error !== "condition_failed") throw errorOfReply(reply);
+    if (error !== "condition_failed") throw refusal(reply);
     if (type !== undefined) {
       throw new CommandError(`The key ${shown} holds a collection; use another name for the lock.`);
     }

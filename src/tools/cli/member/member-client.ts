@@ -171,10 +171,8 @@ function isBlocked({ body }: Reply): boolean {
 }
 
 function errorOf(reply: Reply): CommandError {
-  const { error, message, partitioned } = reply.body;
-  if (partitioned === true) return new UsageError(String(message));
-  if (error !== "not_found") return refusal(reply);
-  return new CommandError("The node runs an earlier release; upgrade all members first.");
+  const { message, partitioned } = reply.body;
+  return partitioned === true ? new UsageError(String(message)) : refusal(reply);
 }
 
 function unconfirmed(): CommandError {

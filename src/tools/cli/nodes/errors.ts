@@ -73,6 +73,9 @@ export class IndeterminateError extends CommandError {
 /** The node is running, but is still loading its data directory. */
 export class LoadingError extends CommandError {}
 
+/** The node is too old for the request. No command waits for that to change, or works around it. */
+export class OldReleaseError extends CommandError {}
+
 /** The token is missing or invalid. */
 export class DeniedError extends CommandError {}
 
@@ -95,9 +98,9 @@ export function isIndeterminate(error: unknown): error is CommandError & { exitC
   return error instanceof CommandError && error.exitCode === EXIT.indeterminate;
 }
 
-/** For `catch`: returns a CommandError, and throws anything else, which is a bug. */
+/** For `catch`: returns a CommandError that a command may handle, and throws anything else. */
 export function asFailure(error: unknown): CommandError {
-  if (error instanceof CommandError) return error;
+  if (error instanceof CommandError && !(error instanceof OldReleaseError)) return error;
   throw error;
 }
 

@@ -19,9 +19,10 @@ import {
 import { pathOfKey, pathWith, type Query } from "../../client/keys.ts";
 import { type ChoiceOptions, chooseNode } from "./choose-node.ts";
 import { selectedDatabase } from "./database.ts";
-import { ignoreForbidden } from "./errors.ts";
+import { ignoreFailure, ignoreForbidden } from "./errors.ts";
 import { Liveness } from "./liveness.ts";
-import { errorOfReply, noReply, refusal } from "./replies.ts";
+import { mayLackRequest, refuseOldRelease } from "./old-release.ts";
+import { noReply, refusal } from "./replies.ts";
 import { transport } from "./transport.ts";
 
 export interface CommandRequest extends NodeRequest {
@@ -75,8 +76,18 @@ export class NodeClient {
     return url;
   }
 
-  request(request: CommandRequest): Promise<Reply> {
-    return this.#send(request, request.isLong ? this.#exchangeLong : exchange);
+  async request(request: CommandRequest): Promise<Reply> {
+    return this.#unlessOld(
+      await this.#send(request, request.isLong ? this.#exchangeLong : exchange),
+    );
+  }
+
+  /** An old node's own refusal would name parameters and fields that the user never typed. */
+  async #unlessOld(reply: Reply): Promise<Reply> {
+    if (!mayLackRequest(reply)) return reply;
+    const status = await this.#send({ path: "/status?data=false" }, exchange).catch(ignoreFailure);
+    if (status?.ok) refuseOldRelease(this.url, status.body);
+    return reply;
   }
 
   readonly #exchangeLong: typeof exchange = async (send, request, limitMs) => {
@@ -109,8 +120,9 @@ export class NodeClient {
   }
 
   /** Opens a streaming response, unless the node refuses. The timeout applies only to its start. */
-  open(path: string): Promise<ReadableStream<Uint8Array> | Reply> {
-    return this.#send({ path }, openStream);
+  async open(path: string): Promise<ReadableStream<Uint8Array> | Reply> {
+    const answer = await this.#send({ path }, openStream);
+    return answer instanceof ReadableStream ? answer : this.#unlessOld(answer);
   }
 
   post(path: string, body: object): Promise<Reply> {
@@ -184,7 +196,7 @@ export async function* listPages(client: NodeClient, query: Query): AsyncGenerat
   for (let { after } = query; ; ) {
     const path = pathWith("/kv", { ...query, after });
     const reply = await requestKeys(client, { path, isLong: true });
-    if (!reply.ok) throw errorOfReply(reply, path);
+    if (!reply.ok) throw refusal(reply);
     yield reply;
     if (typeof reply.body.next !== "string") return;
     after = reply.body.next;

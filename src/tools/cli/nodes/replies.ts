@@ -4,7 +4,6 @@ import { isUnknownHost, wasNeverSent } from "#base/endpoints/never-sent.ts";
 import type { ErrorCode } from "#base/errors.ts";
 import { CommandError, EXIT } from "#base/process/exit-code.ts";
 import { type Answer, ForeignResponse, type Reply } from "../../client/exchange.ts";
-import { isFromOlderNode, lacksDatabases, lacksFeature } from "../../client/legacy/older-nodes.ts";
 import {
   DeniedError,
   ForbiddenError,
@@ -53,7 +52,6 @@ export function refusal({ status, body }: Reply): CommandError {
   const sentence =
     typeof message === "string" ? message : `The node returned ${status} ${error ?? ""}.`;
   if (body.loading === true) return new LoadingError(sentence);
-  if (lacksDatabases(body)) return olderNode("has only database 0");
   if (error === "forbidden") return new ForbiddenError(sentence);
   if (error === "unauthenticated") {
     return new DeniedError(
@@ -79,19 +77,6 @@ const UNCONFIRMED: Readonly<Record<string, string>> = {
 function whyUnconfirmed({ error, acks, required }: Answer): string {
   const problem = UNCONFIRMED[String(error)] ?? `The write ended with the error ${error}`;
   return acks === undefined ? problem : `${problem} (${acks} of ${required} followers confirmed)`;
-}
-
-/**
- * Like `refusal`, for a request that an older node may not know. That node's message would name
- * fields that the user never typed. A listing or a prefix delete must pass its `path`.
- */
-export function errorOfReply(reply: Reply, path = ""): CommandError {
-  const isOld = lacksFeature(reply.body) || isFromOlderNode(path, reply.body);
-  return isOld ? olderNode("does not support this") : refusal(reply);
-}
-
-function olderNode(lack: string): CommandError {
-  return new CommandError(`The node runs an older kvnode that ${lack}: upgrade it first.`);
 }
 
 /** Whether the token was missing, invalid or not permitted. */

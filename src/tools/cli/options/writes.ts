@@ -1,9 +1,4 @@
-/**
- * What the commands that write share: preconditions, TTL, idempotency key, and sending.
- *
- * Older nodes ignore the headers for these options and would write anyway. Every request with such
- * a header therefore also contains something that those nodes reject.
- */
+/** What the commands that write share: preconditions, TTL, idempotency key, and sending. */
 
 import { randomUUID } from "node:crypto";
 import { Option } from "commander";
@@ -14,11 +9,12 @@ import { parseRequestId } from "#core/contracts/requests/idempotency-key.ts";
 import { TTL_MS_MAX } from "#core/contracts/requests/transaction.ts";
 import { NotAllowed, parseTimeout } from "#server/config/setting.ts";
 import type { Answer, NodeRequest } from "../../client/exchange.ts";
+import type { Query } from "../../client/keys.ts";
 import { printLine, printNote } from "../io/output.ts";
 import { selectedDatabase } from "../nodes/database.ts";
 import { IndeterminateError } from "../nodes/errors.ts";
 import { requestAtLeader } from "../nodes/reach.ts";
-import { errorOfReply } from "../nodes/replies.ts";
+import { refusal } from "../nodes/replies.ts";
 import { asOption, type ClientOptions, clientOf } from "./client-options.ts";
 
 export interface WriteOptions {
@@ -55,11 +51,6 @@ export function parseIdempotencyKey(text: string): string {
   throw new NotAllowed("expected 1 to 64 visible ASCII characters, such as a UUID");
 }
 
-export function hasWriteOptions(options: WriteOptions): boolean {
-  const { ttl, ifVersion, ifAbsent, idempotencyKey } = options;
-  return (ttl ?? ifVersion ?? ifAbsent ?? idempotencyKey) !== undefined;
-}
-
 /** Returns the headers for the options. Throws CommandError if they conflict. */
 export function headersOf(options: WriteOptions): Record<string, string> {
   const { ifVersion, ifAbsent, idempotencyKey } = options;
@@ -73,6 +64,14 @@ export function headersOf(options: WriteOptions): Record<string, string> {
   };
 }
 
+/**
+ * Names database 0 in a write that has such headers. Release 0.1 would ignore the headers and write
+ * anyway, but it refuses this parameter.
+ */
+export function guardOf(headers: Record<string, string>): Query {
+  return Object.keys(headers).length > 0 && selectedDatabase() === 0 ? { db: 0 } : {};
+}
+
 /** Formats a duration for the API. JSON and queries leave out an undefined one. */
 export function ttlText(ms: number | undefined): string | undefined {
   return ms === undefined ? undefined : `${ms}ms`;
@@ -81,13 +80,12 @@ export function ttlText(ms: number | undefined): string | undefined {
 /**
  * Sends a write to the leader and prints the response if --json is set. Throws if the write is
  * refused or indeterminate. `key` is any key of the write; it appears in the `kvnode settle`
- * command that the error suggests. `convert` changes the body of a successful response.
+ * command that the error suggests.
  */
 export async function sendWrite(
   options: ClientOptions,
   request: NodeRequest,
   key: string,
-  convert?: (body: Answer) => Answer,
 ): Promise<Answer> {
   const onHop = (from: string, to: string) => {
     if (!options.json) printNote(`${from} is a follower; writing to its leader ${to}.`);
@@ -95,10 +93,9 @@ export async function sendWrite(
   const idempotencyKey = request.headers?.["idempotency-key"];
   try {
     const reply = await requestAtLeader(clientOf(options), request, onHop);
-    const body = reply.ok ? convert?.(reply.body) : undefined;
-    if (options.json) printLine(body ? JSON.stringify(body) : reply.text.trim());
-    if (!reply.ok) throw errorOfReply(reply);
-    return body ?? reply.body;
+    if (options.json) printLine(reply.text.trim());
+    if (!reply.ok) throw refusal(reply);
+    return reply.body;
   } catch (error) {
     if (idempotencyKey === undefined || !(error instanceof IndeterminateError)) throw error;
     const doubt = `${error.problem}; the write may or may not have been applied`;

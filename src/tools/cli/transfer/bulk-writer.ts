@@ -13,13 +13,12 @@ import type { WorkerStatus } from "#core/contracts/api/status.ts";
 import { partitionIn } from "#core/contracts/protocol/placement.ts";
 import { BATCH_BYTES_MAX } from "#core/contracts/requests/transaction.ts";
 import type { Reply } from "../../client/exchange.ts";
-import { lacksFieldTtls } from "../../client/legacy/older-nodes.ts";
 import { NodeOrder } from "../../client/rounds.ts";
 import { selectedDatabase } from "../nodes/database.ts";
 import { ignoreForbidden, isIndeterminate, isUnreachable } from "../nodes/errors.ts";
 import type { CommandRequest, NodeClient } from "../nodes/node-client.ts";
 import { requestAtLeader } from "../nodes/reach.ts";
-import { errorOfReply } from "../nodes/replies.ts";
+import { refusal } from "../nodes/replies.ts";
 import { retry } from "../nodes/retry.ts";
 
 /** One operation of a batch, as JSON text. */
@@ -74,7 +73,7 @@ export class TooLargeError extends CommandError {
   }
 }
 
-type Status = WorkerStatus | undefined;
+type Cluster = WorkerStatus["cluster"] | undefined;
 
 interface WriterOptions {
   /** No key repeats, so batches may be applied in any order. */
@@ -90,7 +89,7 @@ interface WriterOptions {
 
 export class BulkWriter {
   readonly #client: NodeClient;
-  readonly #cluster: WorkerStatus["cluster"] | undefined;
+  readonly #cluster: Cluster;
   readonly #lanes = new Map<string, Lane>();
   readonly #inFlight = new Set<Promise<void>>();
   readonly #laneLimit: number;
@@ -105,13 +104,10 @@ export class BulkWriter {
   #failure: unknown;
   /** The number of keys whose first operation is confirmed. */
   written = 0;
-  /** Whether every node is known to take `expiresAtMs`. */
-  readonly takesUnixTimes: boolean;
 
-  private constructor(client: NodeClient, status: Status, options: WriterOptions) {
+  private constructor(client: NodeClient, cluster: Cluster, options: WriterOptions) {
     this.#client = client;
-    this.#cluster = status?.cluster;
-    this.takesUnixTimes = (status?.featureLevel ?? 0) >= 6;
+    this.#cluster = cluster;
     this.#laneLimit = options.distinct ? LANE_IN_FLIGHT_MAX : 1;
     this.#dryRun = options.dryRun ?? false;
     this.#isSnapshot = options.isSnapshot ?? false;
@@ -120,7 +116,7 @@ export class BulkWriter {
   /** Fetches the node's partitioning, because a batch must stay within one partition. */
   static async at(client: NodeClient, options: WriterOptions): Promise<BulkWriter> {
     const status = await client.status<WorkerStatus>().catch(ignoreForbidden);
-    return new BulkWriter(client, status, options);
+    return new BulkWriter(client, status?.cluster, options);
   }
 
   /** Resolves when there is room for the next operation. */
@@ -254,13 +250,10 @@ export class BulkWriter {
     const reply = await requestAtLeader(this.#client, request);
     if (reply.ok || reply.body.error === "many_partitions") return reply;
     if (this.#dryRun && reply.status === 412) return reply;
-    const refusal = errorOfReply(reply);
-    if (reply.status === 413) throw new TooLargeError(refusal, reply.body.maxValueBytes);
-    if (lacksFieldTtls(reply.body)) {
-      throw new CommandError("Hash fields with a TTL need 0.6 or later on every node.");
-    }
-    const mayRetry = reply.status === 503 || (reply.status === 504 && refusal.exitCode === EXIT.no);
-    throw mayRetry ? new CommandError(refusal.message, EXIT.unreachable) : refusal;
+    const error = refusal(reply);
+    if (reply.status === 413) throw new TooLargeError(error, reply.body.maxValueBytes);
+    const mayRetry = reply.status === 503 || (reply.status === 504 && error.exitCode === EXIT.no);
+    throw mayRetry ? new CommandError(error.message, EXIT.unreachable) : error;
   }
 }
 

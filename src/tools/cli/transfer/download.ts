@@ -9,10 +9,10 @@ import { size } from "#base/text/words.ts";
 import type { Reply } from "../../client/exchange.ts";
 import { untilSilent } from "../io/input.ts";
 import { Progress, printNote } from "../io/output.ts";
-import { ignoreFailure, ignoreForbidden, isUnreachable, NeverSentError } from "../nodes/errors.ts";
+import { ignoreFailure, isUnreachable, NeverSentError } from "../nodes/errors.ts";
 import { type NodeClient, refuseController } from "../nodes/node-client.ts";
 import { clientForAddress, HOPS_MAX } from "../nodes/reach.ts";
-import { errorOfReply, refusal } from "../nodes/replies.ts";
+import { refusal } from "../nodes/replies.ts";
 import type { BackupCheck } from "./backup-format.ts";
 
 /**
@@ -64,21 +64,18 @@ function interrupted({ url }: NodeClient): CommandError {
 
 /**
  * Opens the backup stream, following redirects. A follower redirects the client if the follower
- * can't reach the leader, or runs a release that is too old to forward the request. With `stale`,
- * a member sends its own data instead, unless its leader has all of that.
+ * can't reach the leader. With `stale`, a member sends its own data instead, unless its leader has
+ * all of that.
  */
 async function openAtLeader(first: NodeClient, stale = false): Promise<ReadableStream<Uint8Array>> {
-  let answer = await first.open(stale ? "/backup?stale=true" : "/backup");
-  // Workers, and releases before 1.0.0-rc.2, do not know that parameter.
-  if (!(answer instanceof ReadableStream) && answer.body.field === "stale") {
-    if (await mayHoldOnlyCopy(first)) return openAtOlderMember(first);
-    answer = await first.open("/backup");
-  }
+  // Workers lack that parameter. Unlike a status, `/health` needs no rights.
+  const mayBeOwn = stale && (await first.get("/health")).role !== "worker";
+  let answer = await first.open(mayBeOwn ? "/backup?stale=true" : "/backup");
   for (let hops = 0; !(answer instanceof ReadableStream); hops++) {
     await refuseController(first, answer);
     // A leader whose disk has failed still has its data in memory.
     const isRescued = stale && answer.body.error === "storage_failed";
-    if (!isLeaderless(answer) && !isRescued) throw errorOfReply(answer);
+    if (!isLeaderless(answer) && !isRescued) throw refusal(answer);
     const { error, leader } = answer.body;
     if (error !== "not_leader" || typeof leader !== "string" || hops === HOPS_MAX) {
       throw new NoLeaderError(first, answer);
@@ -95,29 +92,6 @@ async function openAtLeader(first: NodeClient, stale = false): Promise<ReadableS
   return answer;
 }
 
-/**
- * Decides for a member of an earlier release, which would send its leader's data in place of its
- * own. Only readiness shows that the leader has all of that member's data.
- */
-async function mayHoldOnlyCopy(client: NodeClient): Promise<boolean> {
-  // A user who may take a backup may lack the right to read a status. These two routes need none.
-  if ((await client.get("/health")).role === "worker") return false;
-  if ((await client.request({ path: "/ready" })).ok) return false;
-  const status = await client.status().catch(ignoreForbidden);
-  const hasNoData = status?.epoch === 0 && status.keys === 0 && !status.rolledBack;
-  return !hasNoData;
-}
-
-async function openAtOlderMember(client: NodeClient): Promise<ReadableStream<Uint8Array>> {
-  const answer = await client.open("/backup?level=local");
-  if (answer instanceof ReadableStream) return answer;
-  if (!isLeaderless(answer) && answer.body.field !== "level") throw refusal(answer);
-  throw new CommandError(
-    `${client.url} runs an older kvnode that can't send its own data in its current state: ` +
-      "upgrade it with its data directory, and run the command again.",
-  );
-}
-
 /** A leader's address may lead to another group's node. False if a status is refused. */
 async function areOfDifferentGroups(...nodes: [NodeClient, NodeClient]): Promise<boolean> {
   const ignoreRefusal = (error: unknown) => {
@@ -132,10 +106,7 @@ async function areOfDifferentGroups(...nodes: [NodeClient, NodeClient]): Promise
 async function openStale(client: NodeClient): Promise<ReadableStream<Uint8Array>> {
   const answer = await client.open("/backup?level=local");
   if (answer instanceof ReadableStream) return answer;
-  if (answer.body.field !== "level") throw refusal(answer);
-  throw new CommandError(
-    `No leader is available, and ${client.url} is too old for --stale: upgrade it first.`,
-  );
+  throw refusal(answer);
 }
 
 /**

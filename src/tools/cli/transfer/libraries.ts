@@ -2,11 +2,10 @@
 import { hash } from "node:crypto";
 import { type CommandError, EXIT, UsageError } from "#base/process/exit-code.ts";
 import { pathWith } from "../../client/keys.ts";
-import { lacksFeature } from "../../client/legacy/older-nodes.ts";
 import { count } from "../io/output.ts";
 import { asFailure, ignoreForbidden } from "../nodes/errors.ts";
 import type { CommandRequest, NodeClient } from "../nodes/node-client.ts";
-import { errorOfReply, refusal } from "../nodes/replies.ts";
+import { refusal } from "../nodes/replies.ts";
 import { pollUntil } from "../nodes/retry.ts";
 
 /** The source of each library, by its name. */
@@ -45,18 +44,17 @@ function change(client: NodeClient, request: CommandRequest): Promise<CommandErr
       // Return a UsageError, as for an invalid source, because this failure affects only one
       // library.
       if (reply.body.error === "too_large") return new UsageError(refusal(reply).message);
-      return reply.ok ? undefined : errorOfReply(reply);
+      return reply.ok ? undefined : refusal(reply);
     },
     asFailure,
   );
 }
 
-/** The checksums of a partition's libraries, by name. A store with an older node has none. */
+/** The checksums of a partition's libraries, by name. */
 export async function libraryHashes(client: NodeClient, partition: number) {
   const reply = await client.request({ path: pathWith(PATH, { partition }), isLong: true });
-  const { error, libraries = [] } = reply.body;
-  if (!reply.ok && error !== "upgrade_first" && !lacksFeature(reply.body)) throw refusal(reply);
-  const listed = libraries as { name: string; sha1: string }[];
+  if (!reply.ok) throw refusal(reply);
+  const listed = reply.body.libraries as { name: string; sha1: string }[];
   return new Map(listed.map(({ name, sha1 }) => [name, sha1]));
 }
 

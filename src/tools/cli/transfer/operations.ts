@@ -21,7 +21,7 @@ export interface StoredEntry {
   readonly raw?: true;
   /** In the API's format, such as `30s`. */
   readonly ttl?: string | undefined;
-  /** Replaces `ttl`, for nodes that take Unix times. */
+  /** A Unix time, instead of `ttl`. */
   readonly expiresAtMs?: number | undefined;
   /** Set for a collection, whose `value` is `null`. */
   readonly collection?: Contents;

@@ -9,7 +9,7 @@ import { CATCHING_UP, followWatch, type WatchSource } from "../../client/watch.t
 import { printNote } from "../io/output.ts";
 import { DeniedError, UntrustedError } from "../nodes/errors.ts";
 import { type NodeClient, refuseController } from "../nodes/node-client.ts";
-import { errorOfReply } from "../nodes/replies.ts";
+import { refusal } from "../nodes/replies.ts";
 import { discoverNodes } from "../nodes/retry.ts";
 
 export interface KeyChange {
@@ -67,7 +67,7 @@ function sourceOf(client: NodeClient, prefix: string): WatchSource {
       const answer = await at.open(pathWith("/watch", { prefix: prefix || null, after }));
       if (!(answer instanceof ReadableStream)) {
         await refuseController(at, answer);
-        throw errorOfReply(answer);
+        throw refusal(answer);
       }
       untrusted.clear();
       if (!hasStarted) await discoverNodes(nodes, client);

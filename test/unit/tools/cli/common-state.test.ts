@@ -6,14 +6,12 @@ import { NodeClient } from "#tools/cli/nodes/node-client.ts";
 import { waitUntil } from "../../../support/runner/wait-until.ts";
 import { serveLocally } from "../../../support/stand-ins/local-server.ts";
 
-/** A node that passes through these states. Without `follows`, it is of an earlier release. */
-function nodeWith(digests: readonly string[], follows = true) {
+/** A node that passes through these states. */
+function nodeWith(digests: readonly string[]) {
   const requests: Request[] = [];
   const server = serveLocally((request) => {
     requests.push(request);
     const states = digests.map((digest) => ({ keys: 1, digest }));
-    if (!request.url.includes("follow")) return Response.json(states[0]);
-    if (!follows) return Response.json({ error: "invalid_request" }, { status: 400 });
     const text = states.map((state) => `${JSON.stringify(state)}\n`).join("");
     const body = new ReadableStream({ start: (stream) => stream.enqueue(text) });
     return new Response(body, { headers: { "content-type": "application/x-ndjson" } });
@@ -38,8 +36,4 @@ test("one request to each node finds a later common state, and then ends", async
 test("a state that only some nodes pass through is not common", async () => {
   const nodes = [nodeWith(["a"]), nodeWith(["a"]), nodeWith(["b"])];
   expect(await compare(nodes)).toEqual(["a", "a", "b"]);
-});
-
-test("an earlier release is asked for a single digest", async () => {
-  expect(await compare([nodeWith(["a", "b"]), nodeWith(["c", "b"], false)])).toEqual(["a", "c"]);
 });

@@ -31,7 +31,7 @@ test.concurrent("a node that reports progress may take any time", async () => {
   expect(await digestAt({ "/digest": digest, "/health": never })).toMatchObject(DIGEST);
 });
 
-test.concurrent("so may an earlier release, as long as it answers /health", async () => {
+test.concurrent("so may one without progress, as long as it answers /health", async () => {
   const digest = () => Bun.sleep(2 * TIMEOUT_MS).then(() => Response.json(DIGEST));
   const health = () => Response.json({ status: "ok" });
   expect(await digestAt({ "/digest": digest, "/health": health })).toMatchObject(DIGEST);

@@ -62,6 +62,7 @@ function startCluster(
         : {
             "/status": () => ({ node: id, role: "worker", controller }),
             "/digest?partition=0&follow=true": () => ({ keys: copy.keys, digest: copy.digest }),
+            "/functions?partition=0": () => ({ libraries: [] }),
             "/dump?partition=0": () => copy.dump ?? {},
           };
     if (hidden) {

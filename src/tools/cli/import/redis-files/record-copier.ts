@@ -14,7 +14,6 @@ import {
   type RedisRecord,
   type StringRecord,
 } from "#server/redis-files/records.ts";
-import { printNote } from "../../io/output.ts";
 import { loadOperation, putOperation } from "../../transfer/operations.ts";
 import { type Copied, type EntrySink, MEMBER_TOO_LARGE } from "../redis/entry-sink.ts";
 import { VALUE_TOO_LARGE } from "../redis/scan.ts";
@@ -26,7 +25,6 @@ export class RecordCopier {
    * The collection being read: its number of members so far, and the reason if it can't be copied.
    */
   #current: { size: number; failure?: Copied } = { size: 0 };
-  #hasWarned = false;
 
   /** Without a sink, it only reads. Without `db`, each key keeps its database. */
   constructor(sink: EntrySink | undefined, db: number | undefined) {
@@ -48,7 +46,7 @@ export class RecordCopier {
       ...this.#placeOf(record),
       ...valueFromBytes(Buffer.from(record.value, "latin1")),
     };
-    const operation = putOperation({ ...entry, ...this.#expiryOf(record) });
+    const operation = putOperation({ ...entry, expiresAtMs: record.expiresAtMs });
     const isWritten = (await this.#sink?.write(operation, record.value.length)) ?? true;
     return isWritten ? { ...entry, ...ttlOf(record) } : { skipped: VALUE_TOO_LARGE };
   }
@@ -79,9 +77,13 @@ export class RecordCopier {
     let bytes = 0;
     const members = record.members.map((member) => {
       for (const { length } of partsOf(type, member)) bytes = Math.max(bytes, length);
-      return JSON.stringify(Object.assign(memberToJson(type, member), this.#expiryOf(member)));
+      const { expiresAtMs } = member;
+      return JSON.stringify(Object.assign(memberToJson(type, member), { expiresAtMs }));
     });
-    const last = isLast && { ...this.#expiryOf(record), ...(history && historyJson(history)) };
+    const last = isLast && {
+      expiresAtMs: record.expiresAtMs,
+      ...(history && historyJson(history)),
+    };
     const target = { ...this.#placeOf(record), type };
     const operation = loadOperation(target, { members, isFirst, ...last });
     return this.#sink.write(operation, bytes, isFirst && isLast);
@@ -89,19 +91,6 @@ export class RecordCopier {
 
   #placeOf({ db, key }: StringRecord | MembersRecord) {
     return { db: this.#db ?? db, key: keyOfBytes(key) };
-  }
-
-  #expiryOf({ expiresAtMs }: Expiring) {
-    if (expiresAtMs === undefined || this.#sink === undefined) return undefined;
-    if (this.#sink.takesUnixTimes) return { expiresAtMs };
-    if (!this.#hasWarned) {
-      printNote(
-        "Expiry times may shift by up to a second. Exact ones need a completed upgrade to 0.8, " +
-          "and a token without a prefix.",
-      );
-    }
-    this.#hasWarned = true;
-    return ttlOf({ expiresAtMs });
   }
 }
 

@@ -43,10 +43,6 @@ export class EntrySink {
     this.#writer = writer;
   }
 
-  get takesUnixTimes(): boolean {
-    return this.#writer.takesUnixTimes;
-  }
-
   /** False if the value is too large for the node. */
   add(entry: StoredEntry): Promise<boolean> {
     return this.write(putOperation(entry), valueBytesOf(entry));
