@@ -19,6 +19,8 @@ const FULL_BYTES = 256 * 1024;
 const ENTRY_BYTES = 400;
 
 export class WriteBuffer {
+  /** How often `keepOnly` has replaced the store. */
+  replacements = 0;
   #data = new IndexedStore();
   #entries: Entry[] = [];
   #bytes = 0;
@@ -48,6 +50,7 @@ export class WriteBuffer {
    */
   keepOnly(survivors: readonly Entry[]): void {
     this.#data = this.data.withOnly(survivors);
+    this.replacements += 1;
   }
 
   prefetch(entries: readonly Entry[]): void {
