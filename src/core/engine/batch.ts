@@ -24,10 +24,12 @@ import type { Cleanup } from "./collections/cleanup.ts";
 import { PendingMembers } from "./collections/pending-members.ts";
 import { admitToDisk } from "./disk-guard.ts";
 import type { FlushSweep } from "./flush/sweep.ts";
+import type { Interpreter } from "./interpreter.ts";
 import type { KeyEvents, RequestEvents } from "./key-events.ts";
 import type { KeyQueues } from "./key-queues.ts";
 import { type MemoryGuard, SMALL_WRITE_BYTES } from "./memory-guard.ts";
 import type { Receipts } from "./once/receipts.ts";
+import type { OpenBatch, Trace } from "./open-batch.ts";
 import type { Polls } from "./polls.ts";
 import {
   type KeyFilter,
@@ -39,7 +41,7 @@ import {
 import { AwaitsRoom, type RoomWaits } from "./room-waits.ts";
 import type { StoredClock } from "./stored-clock.ts";
 import { ANY_KEY } from "./undeclared-keys.ts";
-import { type Interpreter, type OpenBatch, type Trace, View } from "./view.ts";
+import { View } from "./view.ts";
 
 /** A batch takes no further request after this much work, so that its frame stays small. */
 const BYTES_MAX = 1024 * 1024;

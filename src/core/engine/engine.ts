@@ -27,6 +27,7 @@ import { Eviction } from "./eviction.ts";
 import { ExcessEviction } from "./excess-eviction.ts";
 import { Expiry } from "./expiry.ts";
 import { FlushSweep } from "./flush/sweep.ts";
+import type { Interpreter } from "./interpreter.ts";
 import { KeyEvents } from "./key-events.ts";
 import { KeyQueues, type Ticket } from "./key-queues.ts";
 import { MemoryGuard } from "./memory-guard.ts";
@@ -39,18 +40,27 @@ import { Serving } from "./serving.ts";
 import { Standstill } from "./standstill.ts";
 import { StoredClock } from "./stored-clock.ts";
 import { TransactionRequest } from "./transaction-request.ts";
-import { type Interpreter, isManualInPartition, NO_INTERPRETER } from "./view.ts";
+import { isManualInPartition, NO_INTERPRETER } from "./view.ts";
 import { clockOriginOf } from "./wall-clock.ts";
 
 /** Without an interpreter, the engine refuses `call` operations. */
-export function createEngine(leader: Proposer, interpreter = NO_INTERPRETER): Engine {
+export function createEngine(leader: Proposer, interpreter: Interpreter = NO_INTERPRETER): Engine {
   return new LeaderEngine(leader, interpreter);
+}
+
+/** A part of the engine that works on its own, for as long as this node leads. */
+interface Background {
+  /** Called periodically. */
+  tick?(): void;
+  /** Called after each commit, while no batch is open. */
+  committed?(): void;
+  stop?(): void;
 }
 
 class LeaderEngine implements Engine {
   readonly evictor: Eviction;
   readonly #leader: Proposer;
-  readonly #expiry: Expiry;
+  readonly #background: readonly Background[];
   readonly #excess: ExcessEviction;
   readonly #queues = new KeyQueues();
   readonly #parts: BatchParts;
@@ -71,6 +81,8 @@ class LeaderEngine implements Engine {
     const clock = new StoredClock(leader);
     const receipts = new Receipts(leader, clock);
     const roomWaits = new RoomWaits({ leader, submit: this.#submitOrReject, hurry: this.#hurry });
+    const cleanup = new Cleanup(leader);
+    const sweep = new FlushSweep(leader, waiters);
     this.#parts = {
       leader,
       clock,
@@ -78,8 +90,8 @@ class LeaderEngine implements Engine {
       roomWaits,
       queues,
       interpreter,
-      cleanup: new Cleanup(leader),
-      sweep: new FlushSweep(leader, waiters),
+      cleanup,
+      sweep,
       waiters,
       receipts,
       events,
@@ -88,10 +100,11 @@ class LeaderEngine implements Engine {
       traced: new Map(),
       pause: (request, until) => void this.#pause(request, until),
     };
-    this.#expiry = new Expiry(this.#parts, this.#submitOrReject);
+    const expiry = new Expiry(this.#parts, this.#submitOrReject);
     this.#excess = new ExcessEviction(this.#parts, this.evictor);
     this.#serving = new Serving(this.#parts, this.#advance);
     this.#standstill = new Standstill(leader);
+    this.#background = [receipts, events, expiry, this.#excess, cleanup, sweep, this.#serving];
   }
 
   get busy(): boolean {
@@ -147,11 +160,7 @@ class LeaderEngine implements Engine {
   }
 
   committed(): void {
-    this.#parts.events.committed();
-    this.#expiry.committed();
-    this.#excess.committed();
-    this.#parts.cleanup.committed();
-    this.#parts.sweep.committed();
+    for (const part of this.#background) part.committed?.();
     if (this.#blocked.length + this.#parts.waiters.ready.size > 0) this.#advance();
     this.#parts.guard.retry();
     this.#parts.roomWaits.review(this.#expiredMs);
@@ -162,11 +171,7 @@ class LeaderEngine implements Engine {
   }
 
   tick(): void {
-    this.#parts.receipts.release();
-    this.#expiry.tick();
-    this.#excess.tick();
-    this.#parts.cleanup.tick();
-    this.#parts.sweep.wake();
+    for (const part of this.#background) part.tick?.();
     // A key may be reserved for a blocked request that has timed out since.
     if (this.#parts.waiters.ready.size > 0) this.#advance();
     this.#parts.guard.retry();
@@ -189,14 +194,9 @@ class LeaderEngine implements Engine {
   }
 
   end(error: () => KvError): void {
-    this.#expiry.stop();
-    this.#excess.stop();
     this.#parts.interpreter.ended?.();
-    this.#parts.events.end();
-    this.#parts.cleanup.stop();
-    this.#parts.sweep.stop();
+    for (const part of this.#background) part.stop?.();
     this.#blocked = [];
-    this.#serving.stop();
     this.#parts.waiters.end(error);
     this.#parts.roomWaits.end(error);
     for (const { request } of this.#queues.clear()) request.reject(error());
@@ -230,7 +230,7 @@ class LeaderEngine implements Engine {
     this.#leader.pacer.hurry("adaptive");
     this.#leader.memory.releaseTombstones();
     this.#parts.cleanup.tick();
-    this.#parts.sweep.wake();
+    this.#parts.sweep.tick();
   };
 
   readonly #isQueued = (key: string): boolean => this.#queues.has(key);

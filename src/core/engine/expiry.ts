@@ -55,7 +55,6 @@ export class Expiry {
     });
   }
 
-  /** Called periodically. */
   tick(): void {
     const { leader, clock } = this.#parts;
     const { replica } = leader;

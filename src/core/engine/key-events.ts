@@ -135,7 +135,7 @@ export class KeyEvents {
     return { partition, epoch, start: this.#start, sequence, ageMs, state };
   }
 
-  end(): void {
+  stop(): void {
     this.#sink?.closed(this);
   }
 
@@ -189,6 +189,6 @@ export class KeyEvents {
   }
 
   #closeIfOff(): void {
-    if (this.#flags === "" && this.#held.length === 0) this.end();
+    if (this.#flags === "" && this.#held.length === 0) this.stop();
   }
 }

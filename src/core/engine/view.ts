@@ -9,10 +9,8 @@ import { type KvError, refusal } from "#base/errors.ts";
 import { INJECTED_BUG } from "../contracts/injected-bug.ts";
 import type { ReadSource } from "../contracts/interfaces/proposer.ts";
 import { checkWritable } from "../contracts/requests/keys.ts";
-import type { Operation, RedisCall, TimeToLive } from "../contracts/requests/operations.ts";
-import { TTL_MS_MAX } from "../contracts/requests/transaction.ts";
+import type { RedisCall } from "../contracts/requests/operations.ts";
 import { withHiddenKeys } from "../entries/bug-effects.ts";
-import type { CollectionMember } from "../entries/collections/member-entry.ts";
 import { FLUSH_KEY, FlushMarks } from "../entries/flush-marks.ts";
 import { type BodyBytes, valueBytesIn } from "../entries/formats/body.ts";
 import { type ChunkSource, withChunksJoined } from "../entries/formats/chunks.ts";
@@ -32,13 +30,13 @@ import type { AbsentKeys } from "./absent-keys.ts";
 import { ByKey } from "./by-key.ts";
 import { CheckedKeys } from "./checked-keys.ts";
 import { DecodedMetadata } from "./collections/decoded-metadata.ts";
-import { PendingMembers } from "./collections/pending-members.ts";
 import type { Draft } from "./draft.ts";
 import type { EventSink, RequestEvents } from "./key-events.ts";
 import { KeyListing } from "./key-listing.ts";
-import { type SharedInBatch, TypeAccess, type ViewWriter } from "./type-access.ts";
-import { type FreeKeys, UndeclaredKeys } from "./undeclared-keys.ts";
-import { clockOriginOf, readWallClock } from "./wall-clock.ts";
+import { noBatch, type OpenBatch, type Trace } from "./open-batch.ts";
+import { RequestTime } from "./request-time.ts";
+import { TypeAccess, type ViewWriter } from "./type-access.ts";
+import { UndeclaredKeys } from "./undeclared-keys.ts";
 import { Work } from "./work.ts";
 
 /**
@@ -52,62 +50,18 @@ export interface Item extends EntryHeader {
   readonly value: string;
 }
 
-/** What the earlier requests of a batch have written. */
-export interface OpenBatch extends FreeKeys, SharedInBatch {
-  readonly writes: ByKey<Write> | undefined;
-  /** Whether the key is committed, or written by this batch. */
-  passes?(key: string): boolean;
-  readonly absentKeys?: AbsentKeys;
-  /**
-   * `isRunning`: a large flush is still deleting its keys. `allowsEarlyReply`: the flush may reply
-   * before that ends.
-   */
-  readonly sweep?: { readonly isRunning: boolean; readonly allowsEarlyReply: boolean };
-  /** Whether the running request must wait before it uses this undeclared key. */
-  mustAwait?(key: string): boolean;
+/** Runs the Redis commands of `call` operations. */
+export interface CallRunner {
+  readonly eventSink?: EventSink;
+  /** Throws a refusal to abort the whole transaction. */
+  run(call: RedisCall, view: View): Interpreted;
 }
 
-/**
- * Records that a request has changed state outside the store, such as a Lua variable. Other
- * requests wait for that state as for a key, so that none depends on an uncommitted change.
- */
-export interface Trace {
-  /** An internal key that stands for the state. Nothing is stored under it. */
-  readonly key: string;
-  /**
-   * The sequence number of the request's batch, or 0 if that batch has no writes or is still open.
-   * Undefined while the request runs, and for good if that run is discarded.
-   */
-  sequence: number | undefined;
-}
-
-/** For a view that only reads. */
-function noBatch(): OpenBatch {
-  return { writes: undefined, pending: new PendingMembers(0) };
-}
-
-export const NO_INTERPRETER: Interpreter = {
+export const NO_INTERPRETER: CallRunner = {
   run() {
     throw refusal("invalid_request", "This node does not run Redis commands.");
   },
 };
-
-/** Runs the Redis commands of `call` operations. */
-export interface Interpreter {
-  readonly eventSink?: EventSink;
-  /** Throws a refusal to abort the whole transaction. */
-  run(call: RedisCall, view: View): Interpreted;
-  /** Whether a request that may be expensive may start. If not, `retry` is called once it may. */
-  admits?(operations: readonly Operation[], retry: () => void): boolean;
-  /** Whether an expensive request that has been queued since this time should be refused. */
-  isFlooded?(operations: readonly Operation[], sinceMs: number): boolean;
-  /** Reports how long a request that may be expensive has taken. */
-  ran?(operations: readonly Operation[], spentMs: number): void;
-  /** Called with each client's request before it is stored: its writes and `View.markedKeys`. */
-  wrote?: ((writes: readonly Write[], markedKeys: number) => void) | undefined;
-  /** Called when this node stops leading. A forced election may then lose even committed writes. */
-  ended?(): void;
-}
 
 export interface Interpreted {
   /** The encoded reply, as a byte string. */
@@ -120,7 +74,7 @@ export interface Interpreted {
   readonly group?: string | undefined;
 }
 
-export class View {
+export class View extends RequestTime {
   /** Shared by all views, so that a request allocates no closures for its TypeAccess. */
   static readonly #writer: ViewWriter<View> = {
     write: (view, write) => view.#write(write),
@@ -130,7 +84,7 @@ export class View {
     },
   };
 
-  readonly interpreter: Interpreter;
+  readonly interpreter: CallRunner;
   readonly work: Work;
   /** The client keys that the running command may use, apart from those that `listing` returns. */
   readonly checked = new CheckedKeys();
@@ -164,7 +118,6 @@ export class View {
   markedKeys = 0;
   /** How many expired keys the request has deleted or replaced. */
   expiredKeys = 0;
-  readonly #source: ReadSource;
   readonly #batch: OpenBatch;
   readonly #earlier: ByKey<Write> | undefined;
   readonly #writes = new ByKey<Write>();
@@ -173,7 +126,6 @@ export class View {
   #drafts: Map<string, Draft> | undefined;
   #listing: KeyListing | undefined;
   #types: TypeAccess<View> | undefined;
-  #clockMs: number | undefined;
   #undeclared: UndeclaredKeys | undefined;
   #hidden: ReadonlySet<string> | undefined;
   #hasDeletedExpired = false;
@@ -184,8 +136,8 @@ export class View {
     batch = noBatch(),
     events?: RequestEvents,
   ) {
+    super(source);
     this.#batch = batch;
-    this.#source = source;
     this.work = new Work(source);
     this.interpreter = interpreter;
     this.events = events;
@@ -207,7 +159,7 @@ export class View {
 
   /** The leadership that runs the request. */
   get leader(): Pick<ReadSource, "isCommitted"> {
-    return this.#source;
+    return this.source;
   }
 
   /** Undefined outside the leader's engine. */
@@ -224,38 +176,22 @@ export class View {
    * How many bytes of entries may be deleted now. A running save, which keeps copies, limits this.
    */
   get reclaimBytesMax(): number {
-    return this.#source.replica.reclaimBytesMax;
+    return this.source.replica.reclaimBytesMax;
   }
 
   get diskRoom(): ReadSource["diskRoom"] {
-    return this.#source.diskRoom;
+    return this.source.diskRoom;
   }
 
   /** The partition's number. Undefined in an unpartitioned group. */
   get partition(): number | undefined {
-    return this.#source.partition;
-  }
-
-  /** The group clock, which stands still during a request. */
-  get clockMs(): number {
-    this.#clockMs ??= this.#source.clockMs();
-    return this.#clockMs;
-  }
-
-  /** The leader's wall clock in whole ms, which stream IDs and deliveries record. */
-  get timeOfDayMs(): number {
-    return Math.floor(readWallClock(this.#source));
-  }
-
-  /** The Unix time at which the group clock read 0. */
-  get clockOriginMs(): number {
-    return clockOriginOf(this.#source);
+    return this.source.partition;
   }
 
   /** How many followers have every write up to this sequence number. Always 0 at a follower. */
   holdersOf(upTo: number | "committed", onDisk: boolean): number {
-    const sequence = upTo === "committed" ? (this.#source.commitWatermark ?? 0) : upTo;
-    return this.#source.holdersOf?.(sequence, onDisk) ?? 0;
+    const sequence = upTo === "committed" ? (this.source.commitWatermark ?? 0) : upTo;
+    return this.source.holdersOf?.(sequence, onDisk) ?? 0;
   }
 
   /** Returns undefined if the key does not exist or has expired. */
@@ -270,7 +206,7 @@ export class View {
    */
   getInternal(key: string): Item | undefined {
     if (this.#batch.passes?.(key) === false) this.#undeclaredKeys().add(key);
-    return this.live(this.#written(key) ?? this.#source.replica.get(key));
+    return this.live(this.#written(key) ?? this.source.replica.get(key));
   }
 
   has(key: string): boolean {
@@ -303,7 +239,7 @@ export class View {
 
   /** Called for each key that a script's read command uses. */
   track(key: string): void {
-    if (this.client !== undefined) this.#source.observer?.read(key, this.client);
+    if (this.client !== undefined) this.source.observer?.read(key, this.client);
   }
 
   /**
@@ -331,7 +267,7 @@ export class View {
       written: (key: string) => this.#written(key),
       discover: (key: string) => this.#undeclaredKeys().addListed(key),
     };
-    this.#listing = new KeyListing(lister, this.#source, writes);
+    this.#listing = new KeyListing(lister, this.source, writes);
     return this.#listing;
   }
 
@@ -358,16 +294,6 @@ export class View {
     return expiresAtMs !== undefined && expiresAtMs <= this.clockMs ? undefined : (stored as Item);
   }
 
-  /**
-   * Whether a field's TTL has run out. Throws `recovering` while that depends on how long the group
-   * was down, which is not known yet.
-   */
-  hasExpired({ expiresAtMs }: Pick<CollectionMember, "expiresAtMs">): boolean {
-    if (expiresAtMs === undefined) return false;
-    this.#source.downtime.checkExpiry(expiresAtMs);
-    return expiresAtMs <= this.clockMs;
-  }
-
   /** Sets the key's value. It gets the batch's version. */
   put(key: string, { value, type }: PresentValue, expiresAtMs?: number): Item {
     const item = { key, value, type, expiresAtMs, clientVersion: undefined };
@@ -392,7 +318,7 @@ export class View {
    * which would otherwise revive the key without the command's effect.
    */
   deleteIfExpired(key: string): void {
-    if (this.#source.downtime.unixClock === undefined || this.#written(key) !== undefined) return;
+    if (this.source.downtime.unixClock === undefined || this.#written(key) !== undefined) return;
     const stored = this.#header(key, false);
     if (stored?.value === undefined || this.live(stored) !== undefined) return;
     // This is not a change by the command, which would send the command's own events.
@@ -407,7 +333,7 @@ export class View {
    * `found` is called for each key that existed. As in Redis, there are no keyspace events.
    */
   deleteAll(prefix: string, found?: (key: string) => void): void {
-    this.#source.observer?.flushes(prefix);
+    this.source.observer?.flushes(prefix);
     for (const key of this.listing.from(prefix)) {
       if (found !== undefined && this.live(this.#header(key, true))) found(key);
       this.work.wrote("keys", this.#store({ key, value: undefined }), key.length);
@@ -416,26 +342,26 @@ export class View {
 
   /** Like `deleteAll`, but it only hides the keys, from the next request on; see flush/. */
   markFlushed(prefixes: readonly string[]): void {
-    const { countsSinceFlush } = this.#source.replica;
+    const { countsSinceFlush } = this.source.replica;
     for (const prefix of prefixes) {
       // The listing's size includes keys that an earlier flush has hidden, so cap it at the number
       // of visible keys.
       const shown = countsSinceFlush.of(databaseOf(prefix))?.keys ?? Number.POSITIVE_INFINITY;
       this.markedKeys += Math.min(shown, this.listing.size(prefix));
     }
-    for (const prefix of prefixes) this.#source.observer?.flushes(prefix);
-    this.put(FLUSH_KEY, { value: FlushMarks.format(prefixes, this.#source.replica.flushMarks) });
+    for (const prefix of prefixes) this.source.observer?.flushes(prefix);
+    this.put(FLUSH_KEY, { value: FlushMarks.format(prefixes, this.source.replica.flushMarks) });
     this.markedPrefixes = prefixes;
   }
 
   /** The entries within collections and large strings. Commands use the classes in types/. */
   get types(): TypeAccess<View> {
-    this.#types ??= new TypeAccess(this, this.#source, this.#batch, View.#writer);
+    this.#types ??= new TypeAccess(this, this.source, this.#batch, View.#writer);
     return this.#types;
   }
 
   get chunks(): ChunkSource {
-    return { get: (key) => this.written(key) ?? this.#source.replica.get(key) };
+    return { get: (key) => this.written(key) ?? this.source.replica.get(key) };
   }
 
   /** The value that the replica has for this key, which must exist. */
@@ -450,7 +376,7 @@ export class View {
    */
   piecesOf(key: string, divide: () => readonly Piece[]): readonly Piece[] {
     this.checked.check(key);
-    return this.#source.replica.piecesOf(key, divide);
+    return this.source.replica.piecesOf(key, divide);
   }
 
   /**
@@ -478,21 +404,6 @@ export class View {
     return this.work.unheld(command, bytesMax);
   }
 
-  /** Returns the expiry time for this TTL, or undefined for no TTL. A TTL of 0 expires at once. */
-  expiryOf(ttlMs: TimeToLive | undefined): number | undefined {
-    if (ttlMs === 0) return Math.floor(this.clockMs);
-    if (typeof ttlMs === "number") return Math.ceil(this.clockMs + ttlMs);
-    if (ttlMs == null) return undefined;
-    const nowMs = Math.floor(this.clockMs);
-    return Math.min(Math.max(nowMs, ttlMs.unixMs - this.clockOriginMs), nowMs + TTL_MS_MAX);
-  }
-
-  /** Whether this is a Unix time that has passed. */
-  hasPassed(ttlMs: TimeToLive | undefined): boolean {
-    if (ttlMs == null || typeof ttlMs === "number") return false;
-    return ttlMs.unixMs - this.clockOriginMs <= this.clockMs;
-  }
-
   /** What this request or an earlier one of its batch has written. */
   written(key: string): Write | undefined {
     this.checked.check(key);
@@ -500,7 +411,7 @@ export class View {
   }
 
   get #keys(): Pick<Replica, "get" | "header" | "peek"> {
-    const { replica } = this.#source;
+    const { replica } = this.source;
     if (INJECTED_BUG === "flush-unhidden") return withHiddenKeys(replica);
     return replica;
   }
@@ -515,7 +426,7 @@ export class View {
   }
 
   #undeclaredKeys(): UndeclaredKeys {
-    this.#undeclared ??= new UndeclaredKeys(this.#source, this.#batch, this.holdsAll);
+    this.#undeclared ??= new UndeclaredKeys(this.source, this.#batch, this.holdsAll);
     return this.#undeclared;
   }
 
@@ -535,11 +446,11 @@ export class View {
 
   #noteChange(key: string, events: RequestEvents): void {
     if (isInternal(key) || events.changed.has(key)) return;
-    events.changed.set(key, this.live(this.#written(key) ?? this.#source.replica.header(key)));
+    events.changed.set(key, this.live(this.#written(key) ?? this.source.replica.header(key)));
   }
 
   #holdsExpired(key: string): boolean {
-    const { replica } = this.#source;
+    const { replica } = this.source;
     if (replica.expiringKeys === 0 && this.events === undefined) return false;
     if (isInternal(key)) return false;
     const written = this.#written(key);
@@ -564,11 +475,11 @@ export class View {
   }
 
   #asRead(entry: WalkedEntry | undefined, isUse = true): WalkedEntry | undefined {
-    if (entry === undefined || isManualInPartition(entry, this.#source)) return undefined;
+    if (entry === undefined || isManualInPartition(entry, this.source)) return undefined;
     const { key, value, type, valueBytes, expiresAtMs, epoch, sequence } = entry;
-    if (expiresAtMs !== undefined) this.#source.downtime.checkExpiry(expiresAtMs);
+    if (expiresAtMs !== undefined) this.source.downtime.checkExpiry(expiresAtMs);
     this.work.foundKey(key);
-    if (isUse) this.#source.replica.usage?.read(key);
+    if (isUse) this.source.replica.usage?.read(key);
     const clientVersion = versionOf(entry);
     return { key, value, type, valueBytes, expiresAtMs, clientVersion, epoch, sequence };
   }

@@ -1,7 +1,7 @@
 /** The hooks by which `kvnode redis-server` takes part in the start and the end of a node. */
 
 import type { YoungGarbage } from "#base/memory/young-garbage.ts";
-import type { Interpreter } from "#core/engine/view.ts";
+import type { Interpreter } from "#core/engine/interpreter.ts";
 import type { AcceptLink } from "#core/links/network.ts";
 import type { Node } from "#core/replication/node/node.ts";
 import type { NodeSettings } from "#core/replication/options.ts";

@@ -3,7 +3,7 @@
 import type { Engine } from "#core/contracts/interfaces/engine.ts";
 import type { Proposer } from "#core/contracts/interfaces/proposer.ts";
 import { createEngine } from "#core/engine/engine.ts";
-import type { Interpreter } from "#core/engine/view.ts";
+import type { Interpreter } from "#core/engine/interpreter.ts";
 import { parseMetadata, TTL_MARK } from "#core/entries/collections/metadata.ts";
 import { typeAt } from "#core/entries/formats/body.ts";
 import { CHUNKED_ABOVE } from "#core/entries/formats/chunks.ts";

@@ -6,8 +6,8 @@
 import { silentLogger } from "#base/logging/log.ts";
 import type { Operation, RedisCall } from "#core/contracts/requests/operations.ts";
 import type { TransactionAnswer } from "#core/contracts/requests/transaction.ts";
+import type { Interpreter } from "#core/engine/interpreter.ts";
 import { runOperations } from "#core/engine/operations/table.ts";
-import type { Interpreter } from "#core/engine/view.ts";
 import { VirtualClock } from "#playground/simulation/virtual-clock.ts";
 import { Scripts, type ScriptsParts } from "#server/redis/scripts/scripts.ts";
 

@@ -8,7 +8,7 @@ import { runAtOnce } from "#base/scheduling/time-slice.ts";
 import type { OperatorFile, Storage } from "#core/contracts/interfaces/storage.ts";
 import type { Build } from "#core/contracts/protocol/replica-state.ts";
 import { createEngine } from "#core/engine/engine.ts";
-import type { Interpreter } from "#core/engine/view.ts";
+import type { Interpreter } from "#core/engine/interpreter.ts";
 import { Node } from "#core/replication/node/node.ts";
 import type { NodeSettings } from "#core/replication/options.ts";
 import { createMemoryStorage } from "#core/storage/memory.ts";

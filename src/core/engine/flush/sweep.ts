@@ -74,11 +74,10 @@ export class FlushSweep {
   committed(): void {
     if (!this.isRunning) return;
     if (this.#mayDrop) this.#dropIfAlone();
-    this.wake();
+    this.tick();
   }
 
-  /** Called periodically. */
-  wake(): void {
+  tick(): void {
     if (this.#mark !== undefined) this.#writes.wake();
   }
 

@@ -56,7 +56,7 @@ export class Receipts {
     const write = { key, value: kept, type: "bytes", expiresAtMs } as const;
     this.#due.set(key, { write, bytes, atMs: this.#leader.monotonicMs() });
     this.#bytes += bytes;
-    if (memory.tight && this.#bytes > TIGHT_BYTES_MAX) this.release();
+    if (memory.tight && this.#bytes > TIGHT_BYTES_MAX) this.tick();
   }
 
   /**
@@ -71,8 +71,8 @@ export class Receipts {
     }
   }
 
-  /** Drops the confirmed replies, if the oldest has waited long enough. Called periodically. */
-  release(): void {
+  /** Drops the confirmed replies, if the oldest has waited long enough. */
+  tick(): void {
     const leader = this.#leader;
     const [oldest] = this.#due.values();
     if (oldest === undefined || leader.refusal !== undefined) return;

@@ -2,7 +2,8 @@
  * Keeps data from uncommitted writes from leaking through a function library's Lua variables. See
  * ../functions/DESIGN.md.
  */
-import type { Trace, View } from "#core/engine/view.ts";
+import type { Trace } from "#core/engine/open-batch.ts";
+import type { View } from "#core/engine/view.ts";
 import { FUNCTIONS_PREFIX } from "#core/entries/keys/internal-keys.ts";
 import type { Lua } from "../lua/lua.ts";
 import type { FunctionCall } from "../lua/run.ts";

@@ -2,8 +2,8 @@
 import { expect, spyOn, test } from "bun:test";
 import type { KvError } from "#base/errors.ts";
 import type { Operation } from "#core/contracts/requests/operations.ts";
+import type { Interpreter } from "#core/engine/interpreter.ts";
 import { TypeAccess } from "#core/engine/type-access.ts";
-import type { Interpreter } from "#core/engine/view.ts";
 import * as metadata from "#core/entries/collections/metadata.ts";
 import { toEntry } from "#core/entries/formats/entry.ts";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";

@@ -8,7 +8,7 @@ import { FEATURE_LEVEL_MAX } from "#core/contracts/protocol/protocol.ts";
 import type { Operation } from "#core/contracts/requests/operations.ts";
 import type { Transaction, TransactionAnswer } from "#core/contracts/requests/transaction.ts";
 import { createEngine } from "#core/engine/engine.ts";
-import type { Interpreter } from "#core/engine/view.ts";
+import type { Interpreter } from "#core/engine/interpreter.ts";
 import type { Entry, Write } from "#core/entries/formats/entry.ts";
 import { stableQuorum } from "#core/entries/group/quorum-entry.ts";
 import { ALL_DATABASES } from "#core/entries/keys/databases.ts";

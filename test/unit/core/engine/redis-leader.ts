@@ -1,7 +1,7 @@
 /** Leaders that run real Redis commands, scripts and functions, and commit on request. */
 import { silentLogger } from "#base/logging/log.ts";
 import type { Operation } from "#core/contracts/requests/operations.ts";
-import type { Interpreter } from "#core/engine/view.ts";
+import type { Interpreter } from "#core/engine/interpreter.ts";
 import { commandOf } from "#server/redis/commands/table/table.ts";
 import { callOf } from "#server/redis/commands/toolkit/plans.ts";
 import { callOfStep } from "#server/redis/functions/libraries.ts";

@@ -1,9 +1,10 @@
 /** A ManualLeader whose requests are functions over the view. */
 import type { CollectionType } from "#base/keyspace/collection-types.ts";
 import type { RedisCall } from "#core/contracts/requests/operations.ts";
+import type { Interpreter } from "#core/engine/interpreter.ts";
 import { SeparateMembers } from "#core/engine/types/separate-members.ts";
 import { MemberSet } from "#core/engine/types/sets.ts";
-import { type Interpreter, View } from "#core/engine/view.ts";
+import { View } from "#core/engine/view.ts";
 import type { CollectionMember } from "#core/entries/collections/member-entry.ts";
 import type { Replica } from "#core/entries/replica.ts";
 import { ManualLeader } from "./manual-leader.ts";
