@@ -1,5 +1,5 @@
 /**
- * The ways to read a replica's entries: by key, in key order, by sequence number and by expiry time.
+ * The reads of a replica's entries: by key, in key order, by sequence number and by expiry time.
  *
  * A large flush only hides its keys at first. `get`, `header`, `peek`, `walk` and `run` leave them
  * out (visibility.ts). test/architecture/readers.test.ts lists the code that may get past that.

@@ -29,7 +29,7 @@ afterEach(() => mock.restore());
 
 /** A group with old keys of several forms. No sweep runs until the test calls `sweep`. */
 async function startGroup(maxMemoryBytes?: number) {
-  const held = spyOn(FlushSweep.prototype, "wake").mockImplementation(() => {});
+  const held = spyOn(FlushSweep.prototype, "tick").mockImplementation(() => {});
   const group = new MemoryCluster({ followers: 2, writeQuorum: 1 });
   const events: string[] = [];
   const send: EventSink["send"] = (list) =>

@@ -13,7 +13,7 @@ const newStorages = keptStorages();
 afterEach(() => mock.restore());
 
 function holdSweep() {
-  return spyOn(FlushSweep.prototype, "wake").mockImplementation(() => {});
+  return spyOn(FlushSweep.prototype, "tick").mockImplementation(() => {});
 }
 
 describe("a group", () => {
