@@ -5,7 +5,7 @@ import { hasIds, hasPositions } from "#base/keyspace/collection-types.ts";
 import { isShort } from "#core/entries/collections/member-chunks.ts";
 import { PREFIX_LENGTH, SLOT_LENGTH } from "#core/entries/collections/member-entry.ts";
 import { ID_LENGTH } from "#core/entries/collections/metadata.ts";
-import { isPacked, SHARING_BYTES } from "./load-sizes.ts";
+import { isPacked, packedTimeBytes, SHARING_BYTES } from "./load-sizes.ts";
 import { contentBytes, memberBytes } from "./parts.ts";
 import type { MembersRecord, StringRecord } from "./records.ts";
 
@@ -37,7 +37,8 @@ export class DiskSizes {
       bytes + expiry + 4 + (record.kind === "string" ? 0 : 3 * record.members.length);
     if (record.kind === "string") this.#addEntry(record.key.length, expiry + valueBytes);
     else if (isPacked(record)) {
-      const packedBytes = valueBytes + sharingBytesOf(record) * record.members.length;
+      const sharingBytes = sharingBytesOf(record) * record.members.length;
+      const packedBytes = valueBytes + sharingBytes + packedTimeBytes(record);
       this.#addEntry(record.key.length, expiry + OVERHEAD.metadata + packedBytes);
     } else {
       if (record.isLast) this.#addEntry(record.key.length, expiry + OVERHEAD.metadata);

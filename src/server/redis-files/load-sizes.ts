@@ -4,9 +4,9 @@ import { packedOrderOf } from "#core/engine/types/collection.ts";
 import { isShort } from "#core/entries/collections/member-chunks.ts";
 import { ID_LENGTH, MEMBER_BYTES } from "#core/entries/collections/metadata.ts";
 import {
-  fitsWithTtls,
   packedBytesMax,
   packedSizeMax,
+  TIME_BYTES,
 } from "#core/entries/collections/packed-members.ts";
 import { ENTRY_BYTES, EXPIRY_INDEX_BYTES } from "#core/entries/indexed-store.ts";
 import { memberBytes, valueBytesOf } from "./parts.ts";
@@ -30,8 +30,18 @@ export function memoryOf(record: StringRecord | MembersRecord): number {
     overhead += hasChunks && isShort(member.value) ? SHARING_BYTES.chunked : MEMBER_BYTES;
     if (member.expiresAtMs !== undefined) overhead += EXPIRY_INDEX_BYTES;
   }
-  if (!hasChunks && isPacked(record)) overhead = SHARING_BYTES.packed * members.length;
+  if (!hasChunks && isPacked(record)) {
+    const timeBytes = packedTimeBytes(record);
+    const indexBytes = timeBytes > 0 ? EXPIRY_INDEX_BYTES : 0;
+    overhead = SHARING_BYTES.packed * members.length + timeBytes + indexBytes;
+  }
   return keyBytes + ID_LENGTH + bytes + overhead;
+}
+
+/** The bytes of a packed hash's expiry times. Its metadata repeats the earliest. */
+export function packedTimeBytes({ members }: MembersRecord): number {
+  const count = members.reduce((sum, it) => sum + Number(it.expiresAtMs !== undefined), 0);
+  return count === 0 ? 0 : TIME_BYTES * (count + 1);
 }
 
 /** Whether a load, which adds the members in order, packs them into the entry of their key. */
@@ -44,8 +54,7 @@ export function isPacked({ type, members, isFirst, isLast }: MembersRecord): boo
     bytes += memberBytes(member);
     if (bytes > packedBytesMax(order, member.name, member.value)) return false;
   }
-  const hasTtls = members.some(({ expiresAtMs }) => expiresAtMs !== undefined);
-  return !hasTtls || fitsWithTtls(members.length, bytes);
+  return true;
 }
 
 export function largestValueOf(record: StringRecord | MembersRecord): number {

@@ -29,9 +29,10 @@ import {
   toDigits,
 } from "../../entries/collections/metadata.ts";
 import {
-  fitsWithTtls,
+  PACKED_MAX,
   PackedMembers,
   type PackedOrder,
+  TIME_BYTES,
 } from "../../entries/collections/packed-members.ts";
 import { fromSortable } from "../../entries/collections/sortable.ts";
 import { DecodedMetadata } from "../collections/decoded-metadata.ts";
@@ -62,6 +63,8 @@ export class Collection {
    */
   #members: Form = ABSENT;
   #extra = "";
+  /** No packed field expires before this time. Undefined if none has a TTL. */
+  #earliestMs: number | undefined;
   #exists = false;
   readonly #expiresAtMs: number | undefined;
 
@@ -77,14 +80,15 @@ export class Collection {
     if (item === undefined) return;
     if (item.type !== type) throw wrongType(key);
     const metadata = DecodedMetadata.of(item);
-    const { id, size, bytes, extra, isPacked } = metadata;
+    const { id, size, bytes, extra, isPacked, earliestMs } = metadata;
     this.#id = id;
     this.#exists = true;
     this.#members = isPacked
       ? new PackedMembers(extra, size, bytes, packedOrderOf(type))
       : this.#largeForm(metadata);
     if (!isPacked) this.#extra = extra;
-    else if (metadata.earliestMs !== undefined) this.#extra = TTL_MARK;
+    else if (earliestMs !== undefined) this.#extra = TTL_MARK;
+    this.#earliestMs = earliestMs;
     this.#expiresAtMs = item.expiresAtMs;
   }
 
@@ -165,18 +169,18 @@ export class Collection {
 
   /** Returns true if the member is new. Only a hash's field can have an expiry time. */
   set(name: string, value: string, expiresAtMs?: number): boolean {
-    if (expiresAtMs !== undefined) this.#extra = TTL_MARK;
+    if (expiresAtMs !== undefined) this.#noteExpiry(expiresAtMs);
     if (this.#id === "") this.#create();
     const isNew =
       this.#members.set(name, value, expiresAtMs) ?? this.#unpack().set(name, value, expiresAtMs);
-    if (this.#extra === TTL_MARK && this.#exceedsTimedMax()) this.#unpack();
     this.#changed(name, value);
     return isNew;
   }
 
-  #exceedsTimedMax(): boolean {
-    const { size, bytes } = this.#members;
-    return !fitsWithTtls(size, bytes) && this.packed?.earliestMs() !== undefined;
+  #noteExpiry(expiresAtMs: number): void {
+    this.#extra = TTL_MARK;
+    this.#earliestMs = Math.min(expiresAtMs, this.#earliestMs ?? Infinity);
+    this.view.work.writtenBytes += TIME_BYTES;
   }
 
   /** Like `set`, for a member of a list or stream that sorts before or after all others. */
@@ -187,14 +191,13 @@ export class Collection {
   }
 
   /**
-   * Moves a packed hash's field to its place by expiry time, or to the end if it has no TTL. The
-   * fields of a large hash have no order to change.
+   * Gives a packed hash's field this expiry time, and moves it to its place by that time. Unlike a
+   * write of the field, this can't exceed the limits for packing.
    */
-  protected move(name: string): void {
-    const { packed } = this;
-    if (packed === undefined) return;
-    packed.move(name);
-    this.#save();
+  protected move(name: string, expiresAtMs: number | undefined): void {
+    if (expiresAtMs !== undefined) this.#noteExpiry(expiresAtMs);
+    (this.#members as PackedMembers).move(name, expiresAtMs);
+    this.#changed(name, "");
   }
 
   /** Sets a hash's names and values, which alternate from `start` on. Returns how many are new. */
@@ -402,6 +405,7 @@ export class Collection {
       else large.add("last", name, value);
     }
     this.#members = large;
+    this.#earliestMs = undefined;
     return large;
   }
 
@@ -428,6 +432,7 @@ export class Collection {
       return;
     }
     if (this.#id === "") this.#create();
+    if (this.#earliestMs !== undefined) this.#reviewExpiries();
     const members = this.#members;
     const isPacked = members instanceof PackedMembers;
     const { size, bytes } = members;
@@ -439,11 +444,18 @@ export class Collection {
       extra,
       isPacked,
       ends: this.chunks?.ends,
-      earliestMs: isPacked && this.#extra !== "" ? members.earliestMs() : undefined,
+      earliestMs: this.#earliestMs,
     };
     this.view.types.putMetadata(
       new DecodedMetadata(this.key, this.type, metadata, this.#expiresAtMs),
     );
+  }
+
+  #reviewExpiries(): void {
+    this.#earliestMs = this.packed?.earliestMs(this.#earliestMs);
+    if (this.#earliestMs === undefined || this.view.types.featureLevel >= 8) return;
+    const { size, bytes } = this.#members;
+    if (size > LEVEL_7_TIMED_MAX || bytes > PACKED_MAX.bytes) this.#unpack();
   }
 }
 
@@ -486,6 +498,11 @@ export function range(start: number, end: number): number[] {
  * member replaces it.
  */
 const ABSENT = new PackedMembers("");
+/**
+ * At feature level 7, a hash with a field TTL is packed only up to this many fields, and 2 KiB. For
+ * a backup, a node of release 1.0.0-rc.2 packs the fields again, and drops those that do not fit.
+ */
+const LEVEL_7_TIMED_MAX = 64;
 /**
  * A script is granted running time for each key that it uses. That time is enough to change a
  * packed collection with this many members. Only changes to larger collections earn extra time.

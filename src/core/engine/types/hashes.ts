@@ -12,7 +12,6 @@ import {
   type MemberHeader,
   memberOf,
 } from "../../entries/collections/member-entry.ts";
-import { PACKED_MAX } from "../../entries/collections/packed-members.ts";
 import type { View } from "../view.ts";
 import { Collection, type MemberPage } from "./collection.ts";
 
@@ -23,6 +22,8 @@ const MISSES_MAX = 4_096;
  * be read together with its value.
  */
 const READ_BYTES_MAX = 4 * 1024 * 1024;
+/** A hash with up to this many separate fields loses all that have expired in one change. */
+const TESTED_WHOLE_MAX = 64;
 
 export class Hash extends Collection {
   #hasRemovedExpired = false;
@@ -50,7 +51,8 @@ export class Hash extends Collection {
     const old = this.hasTtls ? super.header(name) : undefined;
     const hadExpired = this.#noteExpired(old);
     const isNew = super.set(name, value, expiresAtMs);
-    if ((expiresAtMs ?? old?.expiresAtMs) !== undefined) this.move(name);
+    const isTimed = (expiresAtMs ?? old?.expiresAtMs) !== undefined;
+    if (isTimed && this.isPacked) this.move(name, expiresAtMs);
     return isNew || hadExpired;
   }
 
@@ -64,11 +66,9 @@ export class Hash extends Collection {
   /** Changes the TTL of a field that exists. A time in the past deletes it, and returns false. */
   expire(name: string, expiresAtMs: number | undefined): boolean {
     const stays = expiresAtMs === undefined || expiresAtMs > this.view.clockMs;
-    const value = stays ? this.view.work.unheld(() => super.get(name)) : undefined;
-    if (value !== undefined) {
-      super.set(name, value, expiresAtMs);
-      this.move(name);
-    } else super.delete(name);
+    if (!stays) super.delete(name);
+    else if (this.isPacked) this.move(name, expiresAtMs);
+    else super.set(name, this.view.work.unheld(() => super.get(name)) as string, expiresAtMs);
     return stays;
   }
 
@@ -87,7 +87,7 @@ export class Hash extends Collection {
    */
   deleteExpired(keys: readonly string[]): void {
     const { view } = this;
-    const isSmall = this.size <= PACKED_MAX.timedMembers;
+    const isSmall = this.isPacked || this.size <= TESTED_WHOLE_MAX;
     const fields: MemberHeader[] = isSmall ? super.slice(0, this.length, false) : [];
     const limit = isSmall ? 0 : view.work.removalsLeft(1 / 4);
     for (const key of keys.filter(isMemberKey).slice(0, limit)) {

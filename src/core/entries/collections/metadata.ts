@@ -131,7 +131,7 @@ export function parseMetadata(value: string): Metadata {
   }
   let earliestMs: number | undefined;
   if (isPacked && value[at] === TTL_MARK) {
-    earliestMs = fromDigits(value.slice(at + 1, at + 1 + TIME_DIGITS));
+    earliestMs = fromDigits(value, at + 1, at + 1 + TIME_DIGITS);
     at += 1 + TIME_DIGITS;
   }
   const size = next();
@@ -174,9 +174,9 @@ export function toDigits(number: number, length: number): string {
   return digits;
 }
 
-export function fromDigits(digits: string): number {
+export function fromDigits(digits: string, start = 0, end = digits.length): number {
   let number = 0;
-  for (let at = 0; at < digits.length; at++) {
+  for (let at = start; at < end; at++) {
     number = number * BASE + digits.charCodeAt(at) - FIRST_DIGIT;
   }
   return number;

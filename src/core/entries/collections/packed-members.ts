@@ -19,9 +19,7 @@ export const PACKED_MAX = {
   members: 512,
   sortedMembers: 128,
   listMembers: 64,
-  /** The most fields of a hash with a field TTL. */
-  timedMembers: 64,
-  /** The most bytes of names and values. */
+  /** The most bytes of names and values. Expiry times do not count. */
   bytes: 2_048,
   /** The same, for a write to a hash, set or sorted set that Redis would keep compact. */
   compactBytes: 6_144,
@@ -33,6 +31,8 @@ export const COMPACT_LENGTH_MAX = 64;
 const LONG = 0x80;
 /** The byte that marks a member with an expiry time. No encoded length begins with this byte. */
 const TIMED = 0xff;
+/** What an expiry time adds to a member. */
+export const TIME_BYTES = 1 + TIME_DIGITS;
 
 export type PackedOrder = "insertion" | "score" | "name";
 
@@ -97,8 +97,7 @@ export class PackedMembers {
       this.rank(this.#order === "score" ? value + name : name);
       this.#end = this.#start;
     }
-    const member = textOf(name, value);
-    this.#splice(expiresAtMs === undefined ? member : timeOf(expiresAtMs) + member);
+    this.#splice(textOf(name, value, expiresAtMs));
     return old === undefined;
   }
 
@@ -114,26 +113,24 @@ export class PackedMembers {
   }
 
   /**
-   * Moves a member to just before the first member that expires at the same time or later. A member
-   * without a TTL moves to the end.
+   * Gives a member this expiry time, and moves it to just before the first member that expires at
+   * the same time or later. Without a time, the member moves to the end.
    */
-  move(name: string): void {
-    if (this.get(name) === undefined) return;
-    const member = this.text.slice(this.#start, this.#end);
-    const expiresAtMs = this.#expiresAtMs();
+  move(name: string, expiresAtMs: number | undefined): void {
+    const value = this.get(name);
+    if (value === undefined) return;
     this.#splice("");
-    while (this.#next()) {
-      if (expiresAtMs !== undefined && expiresAtMs <= (this.#expiresAtMs() ?? Infinity)) break;
-    }
+    if (expiresAtMs === undefined) this.#start = this.text.length;
+    else while (this.#next() && (this.#expiresAtMs() ?? Infinity) < expiresAtMs);
     this.#end = this.#start;
-    this.#splice(member);
+    this.#splice(textOf(name, value, expiresAtMs));
   }
 
-  /** Sorts the members by name. No member may have a TTL. */
+  /** Sorts the members by name. */
   sort(compare: (one: string, other: string) => number): void {
     const members = this.all().sort((one, other) => compare(one.name, other.name));
     this.#start = 0;
-    this.#splice(members.map(({ name, value }) => textOf(name, value)).join(""));
+    this.#splice(packedText(members));
   }
 
   delete(name: string): boolean {
@@ -168,9 +165,13 @@ export class PackedMembers {
     return expiresAtMs === undefined ? { name, value } : { name, value, expiresAtMs };
   }
 
-  earliestMs(): number | undefined {
+  /**
+   * Returns the earliest expiry time, given that none is before `atLeastMs`. The search ends at a
+   * member with that time, which is usually the first.
+   */
+  earliestMs(atLeastMs = 0): number | undefined {
     let earliestMs = Infinity;
-    for (this.#rewind(); this.#next(); ) {
+    for (this.#rewind(); earliestMs > atLeastMs && this.#next(); ) {
       earliestMs = Math.min(earliestMs, this.#expiresAtMs() ?? Infinity);
     }
     return earliestMs < Infinity ? earliestMs : undefined;
@@ -179,7 +180,7 @@ export class PackedMembers {
   #expiresAtMs(): number | undefined {
     const at = this.#start + 1;
     if (this.#nameStart < at + TIME_DIGITS) return undefined;
-    return fromDigits(this.text.slice(at, at + TIME_DIGITS));
+    return fromDigits(this.text, at, at + TIME_DIGITS);
   }
 
   /**
@@ -260,33 +261,27 @@ export class PackedMembers {
   }
 }
 
-/** How many members may be packed, if none has a TTL. */
 export function packedSizeMax(order: PackedOrder): number {
   if (order === "name") return PACKED_MAX.listMembers;
   return order === "score" ? PACKED_MAX.sortedMembers : PACKED_MAX.members;
 }
 
-/** How many bytes may be packed after a write of this member, if no member has a TTL. */
+/** How many bytes may be packed after a write of this member. */
 export function packedBytesMax(order: PackedOrder, name: string, value: string): number {
   if (name.length > INLINE_LENGTH) return 0;
   const isCompact = order !== "name" && Math.max(name.length, value.length) <= COMPACT_LENGTH_MAX;
   return isCompact ? PACKED_MAX.compactBytes : PACKED_MAX.bytes;
 }
 
-/**
- * Whether a hash of this size may be packed with a field TTL. For a backup, releases 0.9 and
- * 1.0.0-rc.1 pack such a hash again within their own limits, and would drop the other fields.
- */
-export function fitsWithTtls(size: number, bytes: number): boolean {
-  return size <= PACKED_MAX.timedMembers && bytes <= PACKED_MAX.bytes;
+/** Packs these members in their order, whatever the limits. */
+export function packedText(members: readonly CollectionMember[]): string {
+  return members.map(({ name, value, expiresAtMs }) => textOf(name, value, expiresAtMs)).join("");
 }
 
-function textOf(name: string, value: string): string {
-  return lengthOf(name) + name + lengthOf(value) + value;
-}
-
-function timeOf(expiresAtMs: number): string {
-  return String.fromCharCode(TIMED) + toDigits(expiresAtMs, TIME_DIGITS);
+function textOf(name: string, value: string, expiresAtMs: number | undefined): string {
+  const text = lengthOf(name) + name + lengthOf(value) + value;
+  if (expiresAtMs === undefined) return text;
+  return String.fromCharCode(TIMED) + toDigits(expiresAtMs, TIME_DIGITS) + text;
 }
 
 function lengthOf({ length }: string): string {

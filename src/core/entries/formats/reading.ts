@@ -4,7 +4,7 @@
  */
 import { chunkSize } from "../collections/member-chunks.ts";
 import { formatMetadata, parseMetadata } from "../collections/metadata.ts";
-import { PackedMembers } from "../collections/packed-members.ts";
+import { PackedMembers, packedText } from "../collections/packed-members.ts";
 import { isInternal } from "../keys/internal-keys.ts";
 import { type Entry, versionOf, type WalkedEntry } from "./entry.ts";
 import { isCollection, type Value } from "./value.ts";
@@ -76,12 +76,12 @@ export function readChange(
   const readAtMs = zeroMs === undefined ? undefined : zeroMs + nowMs;
   const read = { key, value, type, epoch, sequence, ttlMs, readAtMs };
   if (metadata?.earliestMs === undefined) return read;
-  const fields = new PackedMembers("");
-  for (const { name, value, expiresAtMs } of new PackedMembers(metadata.extra).all()) {
-    fields.set(name, value, expiresAtMs && Math.max(0, expiresAtMs - nowMs));
-  }
-  const earliestMs = fields.earliestMs();
-  return { ...read, value: formatMetadata({ ...metadata, extra: fields.text, earliestMs }) };
+  const leftMs = (expiresAtMs?: number) => expiresAtMs && Math.max(0, expiresAtMs - nowMs);
+  const fields = new PackedMembers(metadata.extra)
+    .all()
+    .map(({ name, value, expiresAtMs }) => ({ name, value, expiresAtMs: leftMs(expiresAtMs) }));
+  const left = { extra: packedText(fields), earliestMs: leftMs(metadata.earliestMs) };
+  return { ...read, value: formatMetadata({ ...metadata, ...left }) };
 }
 
 /**

@@ -12,7 +12,7 @@ import { Listpack } from "./write-listpack.ts";
  * to be ordered by expiry time, with those that have no TTL last.
  */
 export function fitsTimedListpack(fields: readonly CollectionMember[]): boolean {
-  if (fields[0]?.expiresAtMs === undefined || fields.length > PACKED_MAX.timedMembers) return false;
+  if (fields[0]?.expiresAtMs === undefined || fields.length > PACKED_MAX.members) return false;
   return fields.every(
     ({ name, value, expiresAtMs = Infinity }, at) =>
       Math.max(name.length, value.length) <= COMPACT_LENGTH_MAX &&

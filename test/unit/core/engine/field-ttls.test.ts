@@ -9,10 +9,13 @@ import type { Entry } from "#core/entries/formats/entry.ts";
 import { readChange } from "#core/entries/formats/reading.ts";
 import { planRepair } from "#core/entries/repair/repair.ts";
 import { Replica } from "#core/entries/replica.ts";
+import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 import { createInterpreter } from "#server/redis/interpreter/interpreter.ts";
 import type { InterpreterParts } from "#server/redis/interpreter/script-session.ts";
 import { times } from "../../../redis/wire.ts";
 import { call } from "../../../simulation/collections/workload.ts";
+import { pick } from "../../../simulation/draw.ts";
+import { SEED } from "../../../support/runner/seed.ts";
 import { ManualLeader } from "./manual-leader.ts";
 
 const server = { maxValueBytes: 1_000_000, counts: { hits: 0, misses: 0 } };
@@ -26,6 +29,7 @@ class Store extends ManualLeader {
     const send = (list: readonly KeyEvent[]) => events.push(...list.map((it) => it.type.slice(2)));
     super(replica, { run, eventSink: { defaultFlags: "EA", send, opened() {}, closed() {} } });
     this.events = events;
+    this.featureLevel = 8;
   }
 
   /** Returns the reply without the lengths. The name `LONG` makes a hash large. */
@@ -221,6 +225,53 @@ test("a backup gets the time that packed fields have left", async () => {
   const { value = "" } = readChange(store.replica.get("h") as Entry, () => 50);
   const fields = new PackedMembers(parseMetadata(value).extra).all();
   expect(fields.map(({ expiresAtMs }) => expiresAtMs)).toEqual([0, 50, undefined]);
+});
+
+test("a backup gets all fields, even a long one that a write could not add there", async () => {
+  const store = new Store();
+  const long = "v".repeat(100);
+  await store.ask(`HSET h long ${long}`);
+  await store.ask(`HSETEX h PX 99 FIELDS 511 ${times(511, (at) => `f${at} 1`).join(" ")}`);
+  const { value = "" } = readChange(store.replica.get("h") as Entry, () => 50);
+  const { extra, earliestMs } = parseMetadata(value);
+  expect([earliestMs, new PackedMembers(extra).all()]).toEqual([
+    50,
+    [
+      ...times(511, (at) => ({ name: `f${510 - at}`, value: "1", expiresAtMs: 50 })),
+      { name: "long", value: long },
+    ],
+  ]);
+});
+
+test.each([7, 8])("at feature level %d, hundreds of fields expire each in time", async (level) => {
+  const random = createSeededRandom(SEED);
+  const below = (limit: number) => Math.floor(random.next() * limit);
+  const store = new Store();
+  store.featureLevel = level;
+  // A load keeps its order, so the first field need not be the first to expire.
+  const members = times(400, (at) => ({ name: `${at}`, value: "1", ttlMs: 1 + below(900) }));
+  const load = { do: "load", key: "h", type: "hash", replaces: true, ttlMs: undefined } as const;
+  await store.finish(store.redis({ ...load, members }));
+  const model = new Map(members.map(({ name, ttlMs }) => [name, store.nowMs + ttlMs]));
+  for (let step = 0; step < 300; step++) {
+    const [name, ttlMs] = [`${below(400)}`, 1 + below(300)];
+    const [line, endMs] = pick(random, [
+      [`HSETEX h PX ${ttlMs} FIELDS 1 ${name} 1`, store.nowMs + ttlMs],
+      [`HPEXPIRE h ${ttlMs} FIELDS 1 ${name}`, model.has(name) ? store.nowMs + ttlMs : 0],
+      [`HPERSIST h FIELDS 1 ${name}`, model.has(name) ? Infinity : 0],
+      [`HINCRBY h ${name} 1`, model.get(name) ?? Infinity],
+      [`HDEL h ${name}`, 0],
+    ] as const);
+    await store.ask(line);
+    model.set(name, endMs);
+    store.nowMs += below(5);
+    for (const [each, ms] of model) if (ms <= store.nowMs) model.delete(each);
+    store.sweep();
+    const { size, isPacked, earliestMs } = parseMetadata(store.replica.get("h")?.value ?? "");
+    expect([size, isPacked]).toEqual([model.size, level === 8]);
+    if (isPacked) expect(earliestMs ?? Infinity).toBe(Math.min(...model.values()));
+  }
+  expect((await store.ask("HKEYS h")).split(" ").sort()).toEqual([...model.keys()].sort());
 });
 
 test("a TTL beyond the limit is refused", async () => {

@@ -1,5 +1,5 @@
 /** Small collections as one entry, and their change into one entry per member. */
-import { expect, spyOn, test } from "bun:test";
+import { describe, expect, spyOn, test } from "bun:test";
 import { parseCursor } from "#core/engine/operations/collection-page.ts";
 import { packedMetadataOf } from "#core/engine/operations/load.ts";
 import { Collection } from "#core/engine/types/collection.ts";
@@ -73,9 +73,12 @@ test("a name is not found in the bytes of other names, values or expiry times", 
   expect(packed.all().map(({ name, value }) => [name, value])).toEqual([...model]);
 });
 
+const storedAfter = (...lines: Command[]) => storedAt(8, lines);
+
 /** Runs the commands one by one, and returns the form and size of the key `k`. */
-async function storedAfter(...lines: Command[]) {
+async function storedAt(featureLevel: number, lines: readonly Command[]) {
   const leader = new RedisLeader();
+  leader.featureLevel = featureLevel;
   for (const line of lines) {
     expect(await leader.run(line)).toMatch(/^[+:*$]/);
   }
@@ -87,10 +90,10 @@ const numbers = (size: number) => times(size, String).join(" ");
 const pairs = (size: number) => times(size, (at) => `${at} 1`).join(" ");
 
 /** `timedAt` is the rank of a field with a TTL. */
-function wholeOf(type: "hash" | "set" | "zset", size: number, timedAt = -1) {
+function wholeOf(type: "hash" | "set" | "zset", size: number, timedAt: number | "all" = -1) {
   const value = { hash: "1", set: "", zset: toSortable(1) }[type];
   const members = times(size, (at) => {
-    return { name: `${at}`, value, ...(at === timedAt && { expiresAtMs: 4e12 }) };
+    return { name: `${at}`, value, ...([at, "all"].includes(timedAt) && { expiresAtMs: 4e12 }) };
   });
   return { kind: "members", type, members } as const;
 }
@@ -128,17 +131,6 @@ test.each<[string, number, (size: number) => Command[]]>([
   ["ZRANGESTORE", 128, (size) => [restore("zset", 300), `ZRANGESTORE k k 1 ${size}`]],
   ["RESTORE of a sorted set", 128, (size) => [restore("zset", size)]],
   ["RPUSH", 64, (size) => [`RPUSH k ${numbers(size)}`]],
-  ["HEXPIRE", 64, (size) => [`HSET k ${pairs(size)}`, "HEXPIRE k 9 FIELDS 1 0"]],
-  ["HGETEX", 64, (size) => [`HSET k ${pairs(size)}`, "HGETEX k EX 9 FIELDS 1 0"]],
-  ["HSETEX", 64, (size) => [`HSET k ${pairs(size - 1)}`, "HSETEX k EX 9 FIELDS 1 last 1"]],
-  ["HSET beside a TTL", 64, (size) => ["HSETEX k EX 9 FIELDS 1 a 1", `HSET k ${pairs(size - 1)}`]],
-  [
-    "COPY of a hash with a TTL",
-    64,
-    (size) => [`HSET h ${pairs(size)}`, "HEXPIRE h 9 FIELDS 1 0", "COPY h k"],
-  ],
-  ["RESTORE with a TTL on the first field", 64, (size) => [restore("hash", size, 0)]],
-  ["RESTORE with a TTL on the last field", 64, (size) => [restore("hash", size, size - 1)]],
 ])("after %s, up to %d members are packed", async (_, sizeMax, linesOf) => {
   expect(await storedAfter(...linesOf(sizeMax))).toEqual({ isPacked: true, size: sizeMax });
   const size = sizeMax + 1;
@@ -149,7 +141,6 @@ test.each<[string, number, (size: number) => Command[]]>([
 const words = (size: number, length = 64) => times(size, (at) => `${at}`.padEnd(length, "x"));
 /** The names and values of `size` fields, which take 64 bytes each. */
 const fields = (size: number) => words(size, 32).flatMap((name) => [name, name]);
-const FIRST = words(1, 32)[0]!;
 const hset = (key: string, size: number) => ["HSET", key, ...fields(size)];
 
 test.each<[string, number, (size: number) => Command[]]>([
@@ -166,19 +157,61 @@ test.each<[string, number, (size: number) => Command[]]>([
     (size) => [["HSET", "k", "a", ...words(1, 65)], hset("k", size - 1)],
   ],
   ["COPY", 96, (size) => [hset("h", size), "COPY h k"]],
-  ["HEXPIRE", 32, (size) => [hset("k", size), `HEXPIRE k 9 FIELDS 1 ${FIRST}`]],
-  ["HGETEX", 32, (size) => [hset("k", size), `HGETEX k EX 9 FIELDS 1 ${FIRST}`]],
-  ["HSETEX", 32, (size) => [hset("k", size), `HSETEX k EX 9 FIELDS 1 ${FIRST} ${FIRST}`]],
-  [
-    "HSET beside a TTL",
-    32,
-    (size) => [`HSETEX k EX 9 FIELDS 1 a ${"v".repeat(63)}`, hset("k", size - 1)],
-  ],
-  ["COPY with a TTL", 32, (size) => [hset("h", size), `HEXPIRE h 9 FIELDS 1 ${FIRST}`, "COPY h k"]],
 ])("after %s, the bytes of up to %d members are packed", async (_, sizeMax, linesOf) => {
   expect(await storedAfter(...linesOf(sizeMax))).toEqual({ isPacked: true, size: sizeMax });
   const size = sizeMax + 1;
   expect(await storedAfter(...linesOf(size))).toEqual({ isPacked: false, size });
+});
+
+describe.each([
+  { level: 7, members: 64, ofBytes: 32 },
+  { level: 8, members: 512, ofBytes: 96 },
+])("at feature level $level, a hash with field TTLs is packed", ({ level, members, ofBytes }) => {
+  const hexpire = (key: string, names: readonly string[]) =>
+    `HEXPIRE ${key} 9 FIELDS ${names.length} ${names.join(" ")}`;
+  const hsetex = (words: readonly string[]) =>
+    `HSETEX k EX 9 FIELDS ${words.length / 2} ${words.join(" ")}`;
+  const dumpOf = (words: readonly string[], timed: (at: number) => boolean) => {
+    const members = times(words.length / 2, (at) => {
+      const [name, value] = [words[2 * at]!, words[2 * at + 1]!];
+      return { name, value, ...(timed(at) && { expiresAtMs: 4e12 }) };
+    });
+    return ["RESTORE", "k", "0", writeDump({ kind: "members", type: "hash", members })];
+  };
+
+  test.each<[string, (words: string[], names: string[]) => Command[]]>([
+    ["HEXPIRE of one field", (all, [first]) => [["HSET", "k", ...all], hexpire("k", [first!])]],
+    ["HEXPIRE of all fields", (all, names) => [["HSET", "k", ...all], hexpire("k", names)]],
+    ["HGETEX", (all, [first]) => [["HSET", "k", ...all], `HGETEX k EX 9 FIELDS 1 ${first}`]],
+    ["HSETEX of all fields", (all) => [hsetex(all)]],
+    ["HSETEX of a new field", (all) => [["HSET", "k", ...all.slice(2)], hsetex(all.slice(0, 2))]],
+    ["HSET beside a TTL", (all) => [hsetex(all.slice(0, 2)), ["HSET", "k", ...all.slice(2)]]],
+    ["COPY", (all, names) => [["HSET", "h", ...all], hexpire("h", names), "COPY h k"]],
+    ["RENAME", (all, names) => [["HSET", "h", ...all], hexpire("h", names), "RENAME h k"]],
+    ["RESTORE with a TTL on all fields", (all) => [dumpOf(all, () => true)]],
+    ["RESTORE with one on the last", (all) => [dumpOf(all, (at) => at === all.length / 2 - 1)]],
+  ])(`up to ${members} fields, or ${ofBytes} of 64 bytes, after %s`, async (_, linesOf) => {
+    const short = (size: number) => pairs(size).split(" ");
+    for (const [sizeMax, wordsOf] of [
+      [members, short],
+      [ofBytes, fields],
+    ] as const) {
+      for (const size of [sizeMax, sizeMax + 1]) {
+        const all = wordsOf(size);
+        const names = all.filter((_, at) => at % 2 === 0);
+        const isPacked = size === sizeMax;
+        expect(await storedAt(level, linesOf(all, names))).toEqual({ isPacked, size });
+      }
+    }
+  });
+});
+
+test("a TTL on a long value is no write of it, so the hash stays packed above 2 KiB", async () => {
+  const lines = [["HSET", "k", "a", ...words(1, 65)], hset("k", 90), "HEXPIRE k 9 FIELDS 1 a"];
+  expect(await storedAfter(...lines, "HPERSIST k FIELDS 1 a")).toEqual({
+    isPacked: true,
+    size: 91,
+  });
 });
 
 const PLACE = { db: 0, key: "k", expiresAtMs: undefined, isFirst: true, isLast: true };
@@ -257,10 +290,15 @@ test.each([
   ["set", 513, -1],
   ["hash", 300, -1],
   ["hash", 300, 299],
+  ["hash", 1, "all"],
+  ["hash", 512, "all"],
+  ["hash", 513, "all"],
   ["zset", 128, -1],
   ["zset", 300, -1],
-] as const)("a load estimates the memory of a %s of %d (TTL at %d)", async (type, size, at) => {
+] as const)("a load estimates the memory of a %s of %d (TTL at %p)", async (type, size, at) => {
   const leader = new RedisLeader();
+  leader.featureLevel = 8;
+  await leader.run("SET other 1 EX 9");
   const before = leader.replica.bytes;
   await leader.run(restore(type, size, at));
   const record = { ...wholeOf(type, size, at), ...PLACE };
