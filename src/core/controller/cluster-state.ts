@@ -162,8 +162,6 @@ export class ClusterState {
    * could reuse the numbers of decisions that it has forgotten.
    */
   behind: string | undefined;
-  /** The stored feature level, which only rises. */
-  featureLevel = 0;
   /** Indexed by slot. These are the same objects as in `byId`. */
   readonly workers: Worker[] = [];
   readonly byId = new Map<string, Worker>();

@@ -7,7 +7,7 @@
  */
 
 import type { Cancel } from "#base/clock.ts";
-import { KvError, refusal } from "#base/errors.ts";
+import { KvError } from "#base/errors.ts";
 import type { Logger } from "#base/logging/log.ts";
 import type { Random } from "#base/random.ts";
 import type { ProcessClock } from "#base/scheduling/process-clock.ts";
@@ -15,6 +15,7 @@ import { isoTime } from "#base/text/words.ts";
 import { INJECTED_BUG } from "../contracts/injected-bug.ts";
 import { ControllerCounters } from "../contracts/interfaces/controller-service.ts";
 import type { ControllerStore, RecordChange } from "../contracts/interfaces/controller-store.ts";
+import type { Standby } from "../contracts/interfaces/shared-store.ts";
 import { StorageError } from "../contracts/interfaces/storage.ts";
 import type { ClusterIdentity } from "../contracts/protocol/assignment.ts";
 import type {
@@ -22,12 +23,7 @@ import type {
   Heartbeat,
   HeartbeatAnswer,
 } from "../contracts/protocol/heartbeat.ts";
-import { OldReleaseError } from "../contracts/protocol/old-release.ts";
-import {
-  FEATURE_LEVEL_MAX,
-  FEATURE_LEVEL_MIN,
-  isOldLevel,
-} from "../contracts/protocol/protocol.ts";
+import { FEATURE_LEVEL_MAX, FEATURE_LEVEL_MIN } from "../contracts/protocol/protocol.ts";
 import { firstEpoch } from "../entries/formats/epoch.ts";
 import type { ClusterState, PlanSettings } from "./cluster-state.ts";
 import { createCluster } from "./create-cluster.ts";
@@ -52,7 +48,7 @@ import {
 import { Refusals, refused, stopping, storageFailed, unknownWorker } from "./refusals.ts";
 import { Rounds } from "./rounds.ts";
 import { excuseLongWork, tick } from "./tick.ts";
-import { hasLeftOldReleases, levelMaxOf, reachableLevel } from "./upgrade.ts";
+import { checkRelease, isAwaited } from "./upgrade.ts";
 
 /** A former member that is down for longer than this is forgotten, and comes back empty. */
 const RETAIN_MS = 3_600_000;
@@ -80,8 +76,8 @@ export interface ControllerParts {
   readonly logger: Logger;
   /** The counters to continue, if this process has run a controller before. */
   readonly counters?: ControllerCounters;
-  /** Called when the controller has stopped because its workers run a release that is too old. */
-  readonly onOldRelease?: ((error: OldReleaseError) => void) | undefined;
+  /** Returns the other controllers that could take over. */
+  readonly standbys?: () => readonly Standby[];
 }
 
 /** A controller, which makes decisions between `start` and `stop`. */
@@ -95,8 +91,8 @@ export class Controller implements ControllerPort {
   #startedMs: number;
   #state: ClusterState | undefined;
   readonly #rounds: Readonly<Rounds>;
-  /** The last worker of a release before 0.8 that has sent a heartbeat. */
-  #oldWorker: Heartbeat | undefined;
+  /** The stored feature level, which only rises. */
+  #storedLevel: number;
   #cancelTimer: Cancel = () => {};
 
   /**
@@ -114,6 +110,7 @@ export class Controller implements ControllerPort {
         "The cluster in DATA_DIR has moved into etcd; set CONTROLLER_STORE to that etcd.",
       );
     }
+    this.#storedLevel = this.#stored.identity ? this.#stored.featureLevel : FEATURE_LEVEL_MIN;
     this.#events = new EventLog(this.#stored.events);
     this.#rounds = new Rounds({ clock, logger, run: () => this.#decide() });
     this.#startedMs = clock.nowMs();
@@ -167,8 +164,21 @@ export class Controller implements ControllerPort {
     return this.nowMs - this.#startedMs;
   }
 
+  get featureLevel(): number {
+    return Math.max(this.#storedLevel, FEATURE_LEVEL_MIN);
+  }
+
   get featureLevelMax(): number {
     return this.#parts.settings.featureLevelMax ?? FEATURE_LEVEL_MAX;
+  }
+
+  /** The IDs of the workers and controllers that keep the cluster from its next feature level. */
+  get upgradeWaitsFor(): string[] {
+    const next = this.featureLevel + 1;
+    if (next > this.featureLevelMax) return [];
+    const workers = this.#state?.workers.filter((one) => isAwaited(one, next)) ?? [];
+    const standbys = this.#parts.standbys?.().filter((one) => one.featureLevelMax < next) ?? [];
+    return [...workers.map(({ record }) => record.id), ...standbys.map(({ id }) => id)];
   }
 
   get nowMs(): number {
@@ -203,7 +213,7 @@ export class Controller implements ControllerPort {
         wantsAll,
         ...(expectsChange(state) && { expectsChange: true }),
         ...(heartbeat.stopping && { successors: hasSuccessors(state, heartbeat.id) }),
-        ...(state.featureLevel > 0 && { upgraded: true, featureLevel: state.featureLevel }),
+        featureLevel: this.featureLevel,
         ...sparesOf(state),
       };
     } catch (error) {
@@ -233,14 +243,7 @@ export class Controller implements ControllerPort {
     if (this.#rounds.stopped) {
       throw stopping();
     }
-    if (isOldLevel(levelMaxOf(heartbeat)) && !hasLeftOldReleases(this.#state)) {
-      this.#oldWorker = heartbeat;
-      // This error code lets the worker stay ready and keep its map.
-      throw refusal(
-        "controller_unavailable",
-        `${heartbeat.id} is too old for this controller; start the controller's previous release.`,
-      );
-    }
+    checkRelease(heartbeat, this.#storedLevel);
     const state = this.#stateFor(heartbeat);
     const answer = receiveHeartbeat(state, heartbeat, this.nowMs);
     if (answer.refused !== undefined) {
@@ -279,7 +282,7 @@ export class Controller implements ControllerPort {
 
   /** Bootstraps a cluster. Its ID is stored before any worker can learn it. */
   #bootstrap(identity: ClusterIdentity): ClusterState {
-    this.#commit([identityRecord(identity)]);
+    this.#commit([identityRecord(identity), levelRecord(this.#storedLevel)]);
     const { name, partitions, replicas, writeQuorum } = identity;
     this.#parts.logger.info("cluster.founded", { name, partitions, replicas, writeQuorum });
     return this.#load(identity);
@@ -301,17 +304,8 @@ export class Controller implements ControllerPort {
     return this.#state;
   }
 
-  /** Whether every running worker has had the time to send a heartbeat. */
-  get #hasHeardAll(): boolean {
-    return this.uptimeMs >= this.settings.heartbeatTimeoutMs;
-  }
-
   #check(): void {
-    const old = this.#oldWorker;
-    if (old !== undefined && this.#hasHeardAll && !hasLeftOldReleases(this.#state)) {
-      this.stop();
-      this.#parts.onOldRelease?.(new OldReleaseError(old.id, old.address));
-    } else if (this.#state !== undefined) {
+    if (this.#state !== undefined) {
       const work = this.#parts.clock.longWork;
       excuseLongWork(this.#state, (worker) => work.reportedAtMs(worker));
       tick(this.#state, this.nowMs);
@@ -348,15 +342,13 @@ export class Controller implements ControllerPort {
   }
 
   #raiseLevel(state: ClusterState): void {
-    if (this.#oldWorker !== undefined && !hasLeftOldReleases(state)) return;
-    const granted = this.#hasHeardAll ? FEATURE_LEVEL_MIN : 0;
-    const featureLevel = reachableLevel(state, granted, this.featureLevelMax);
-    if (featureLevel > state.featureLevel) {
-      this.#commit([levelRecord(featureLevel)]);
-      state.featureLevel = featureLevel;
-      const isComplete = featureLevel === this.featureLevelMax;
-      if (isComplete) this.#parts.logger.info("upgrade.complete", { featureLevel });
-    }
+    const featureLevel = this.featureLevel + 1;
+    // A new cluster's workers are known only once its partitions are placed.
+    if (state.behind !== undefined || state.unplaced.size > 0) return;
+    if (featureLevel > this.featureLevelMax || this.upgradeWaitsFor.length > 0) return;
+    this.#commit([levelRecord(featureLevel)]);
+    this.#storedLevel = featureLevel;
+    this.#parts.logger.info("upgrade.complete", { featureLevel });
   }
 
   #commit(changes: readonly RecordChange[]): void {

@@ -22,11 +22,9 @@ export function createCluster(options: {
   readonly settings: PlanSettings;
   readonly workers: readonly WorkerRecord[];
   readonly assignments: readonly StoredAssignment[];
-  readonly featureLevel?: number;
   readonly nowMs: number;
 }): ClusterState {
   const state = new ClusterState(options.identity, options.settings, options.nowMs);
-  state.featureLevel = options.featureLevel ?? 0;
   for (const record of options.workers.toSorted((one, other) => one.slot - other.slot)) {
     addWorker(state, record, "unheard");
   }

@@ -13,7 +13,6 @@ import {
   type LeadReport,
   type ReplicaReport,
 } from "../contracts/protocol/heartbeat.ts";
-import { FEATURE_LEVEL_MIN } from "../contracts/protocol/protocol.ts";
 import type { ClusterState, Partition, Worker, WorkerRecord } from "./cluster-state.ts";
 import { addWorker, setPresence } from "./create-cluster.ts";
 import { challengeFor, isOutdated, refusedInstance } from "./heartbeat-order.ts";
@@ -148,12 +147,6 @@ function refusalOf(state: ClusterState, heartbeat: Heartbeat): Refusal | undefin
       state.behind = message;
     }
     return { code: "controller_behind", message };
-  }
-  if (levelMaxOf(heartbeat) < Math.max(state.featureLevel, FEATURE_LEVEL_MIN)) {
-    const message =
-      `${id} runs an older kvnode, which this cluster no longer accepts; ` +
-      `upgrade ${id} to the version that the other workers run.`;
-    return { code: "upgrade_first", message };
   }
   return refusedName(state, heartbeat) ?? refusedInstance(state, heartbeat);
 }

@@ -20,9 +20,8 @@ export function movedRecord(value: Moved): RecordChange {
 
 /**
  * Returns the record that stores the feature level. `since` is the file version that the record
- * needs: 3 to 9 for levels 1 to 7. A controller whose release lacks the level thus refuses the
- * file. Otherwise it would admit workers that the other workers reject. With etcd, an older standby
- * can still become leader. That is safe, because workers keep their own level.
+ * needs: 9 for level 7, and 10 for level 8. A controller whose release lacks the level thus refuses
+ * the file.
  */
 export function levelRecord(featureLevel: number): RecordChange {
   return { kind: "upgrade", id: "marker", value: featureLevel, since: featureLevel + 2 };

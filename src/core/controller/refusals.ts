@@ -11,7 +11,6 @@ const CODES = {
   address_taken: "id_taken",
   superseded: "id_taken",
   controller_behind: "unsafe",
-  upgrade_first: "upgrade_first",
 } satisfies Record<string, ErrorCode>;
 
 /** Why a heartbeat was refused. A refused heartbeat changes nothing. */

@@ -19,7 +19,6 @@ import { partitionIn } from "../contracts/protocol/placement.ts";
 import { type ClusterState, sinceMsOf } from "./cluster-state.ts";
 import type { Controller } from "./controller.ts";
 import { adviceOn, partitionStatus, workerStatus } from "./partition-status.ts";
-import { isAwaited } from "./upgrade.ts";
 
 export class ControllerView implements ControllerService {
   readonly nodeId: string;
@@ -47,13 +46,9 @@ export class ControllerView implements ControllerService {
   }
 
   status(): ControllerStatus {
-    const { state, uptimeMs, refusals, events, featureLevelMax } = this.#controller;
+    const { state, uptimeMs, refusals, events, featureLevel, featureLevelMax } = this.#controller;
     const workers = this.workers();
     const partitions = this.partitions();
-    const featureLevel = state?.featureLevel ?? 0;
-    const upgraded = featureLevel >= featureLevelMax;
-    const awaited =
-      state?.workers.filter((one) => !upgraded && isAwaited(one, featureLevelMax)) ?? [];
     return {
       node: this.nodeId,
       role: "controller",
@@ -67,10 +62,10 @@ export class ControllerView implements ControllerService {
       events,
       problem: this.problem() ?? null,
       advice: adviceOn(partitions, workers) ?? null,
-      upgraded,
+      upgraded: featureLevel >= featureLevelMax,
       featureLevel,
       featureLevelMax,
-      upgradeWaitsFor: awaited.map(({ record }) => record.id),
+      upgradeWaitsFor: this.#controller.upgradeWaitsFor,
     };
   }
 

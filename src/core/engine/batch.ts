@@ -10,7 +10,6 @@ import { KvError, refusal } from "#base/errors.ts";
 import { madeProgress } from "#base/work/progress.ts";
 import { INJECTED_BUG } from "../contracts/injected-bug.ts";
 import type { Proposer, Waiter } from "../contracts/interfaces/proposer.ts";
-import { isUpgradeFirst } from "../contracts/protocol/protocol.ts";
 import { isMemberKey, KIND_AT } from "../entries/collections/member-entry.ts";
 import { CHUNKED_ABOVE } from "../entries/formats/chunks.ts";
 import type { Write } from "../entries/formats/entry.ts";
@@ -213,7 +212,6 @@ export class Batch implements Waiter, KeyFilter, OpenBatch {
       view.work.checkFrame(view.writes.items);
     } catch (thrown) {
       if (!(thrown instanceof KvError) || thrown.status >= 500) throw thrown;
-      this.#checkPending(thrown);
       error = thrown;
     }
     if (expensive) {
@@ -250,16 +248,10 @@ export class Batch implements Waiter, KeyFilter, OpenBatch {
       if (error === undefined) this.#join(request, view, undefined);
       else this.#refuse(request, error);
     } catch (thrown) {
-      this.#checkPending(thrown);
       const isFull = thrown instanceof KvError && thrown.code === "out_of_memory";
       if (!isFull || !request.isInDoubt) throw thrown;
       this.#refuse(request, thrown);
     }
-  }
-
-  #checkPending(error: unknown): void {
-    const { levelPending } = this.#leader;
-    if (levelPending && isUpgradeFirst(error)) throw levelPending;
   }
 
   #newView(events?: RequestEvents): View {

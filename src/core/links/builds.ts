@@ -1,121 +1,64 @@
-/** Tracks this node's feature level, and what the other nodes' builds support. */
+/** Tracks which process runs at each address, and rejects those whose release is too old. */
 
-import type { Clock } from "#base/clock.ts";
-import type { LevelStatus } from "../contracts/api/status.ts";
+import type { Logger } from "#base/logging/log.ts";
 import type { HelloMessage } from "../contracts/protocol/messages.ts";
-import { FEATURE_LEVEL_MAX, FEATURE_LEVEL_MIN } from "../contracts/protocol/protocol.ts";
+import { lacksLevel, PROTOCOL_REVISION, runsOldRelease } from "../contracts/protocol/protocol.ts";
+import type { FeatureLevel } from "./feature-level.ts";
+import type { LinkRefusals } from "./refusals.ts";
 
-/** How long a new group or cluster may take to start all of its nodes. */
-const FIRST_START_MS = 60_000;
-
-export interface LevelOptions {
-  readonly storedLevel: number;
-  readonly featureLevelMax: number;
-  store(featureLevel: number): void;
+export interface BuildsParts {
+  readonly level: FeatureLevel;
+  readonly refusals: LinkRefusals;
+  readonly logger: Logger;
 }
 
 export class Builds {
+  /** This node's own feature level. */
+  readonly level: FeatureLevel;
+  readonly #parts: BuildsParts;
   /** By address, the `hello` of the node that last replied there or advertised it. */
   readonly #known = new Map<string, HelloMessage>();
   /** By address, the name of the node that was there before. */
   readonly #formerNames = new Map<string, string>();
-  #pendingUntilMs = Number.POSITIVE_INFINITY;
-  readonly #options: LevelOptions | undefined;
-  #featureLevel: number;
-  readonly featureLevelMax: number;
-  /** The level that this node found on its disk when it started, or 0. */
-  readonly storedLevel: number;
+  /** By address, why the node there was last rejected. */
+  readonly #rejections = new Map<string, string>();
 
-  constructor(options?: LevelOptions) {
-    this.#options = options;
-    this.storedLevel = options?.storedLevel ?? 0;
-    this.#featureLevel = Math.max(this.storedLevel, FEATURE_LEVEL_MIN);
-    this.featureLevelMax = options?.featureLevelMax ?? FEATURE_LEVEL_MAX;
+  constructor(parts: BuildsParts) {
+    this.#parts = parts;
+    this.level = parts.level;
   }
 
-  /** The feature level, which only rises. All members support it, and older nodes are rejected. */
-  get featureLevel(): number {
-    return this.#featureLevel;
+  /** Why the sender of this `hello` is too old for a link, if it is. */
+  rejectionOf({ node, protocolRevision, featureLevelMax }: HelloMessage): string | undefined {
+    if (protocolRevision < PROTOCOL_REVISION) return runsOldRelease(node);
+    const level = this.level.current;
+    return featureLevelMax < level ? lacksLevel(node, level) : undefined;
   }
 
-  /** Whether the level is the highest that this build supports. */
-  get isUpgraded(): boolean {
-    return this.#featureLevel === this.featureLevelMax;
+  /** Shows in the status that a peer is too old, and logs that once while the peer keeps trying. */
+  rejected(address: string, peer: string, reason: string): void {
+    const { refusals, logger } = this.#parts;
+    if (refusals.recent[address] !== reason)
+      logger.error("peer.outdated", { peer, address, reason });
+    refusals.note(address, reason);
+    this.#rejections.set(address, reason);
   }
 
-  /** Whether a node that supports levels up to this one may have a link. */
-  accepts(levelMax: number): boolean {
-    return levelMax >= this.#featureLevel;
-  }
-
-  /**
-   * Whether the feature level may still rise without an operator's help, because this node or its
-   * whole group has just started. If a member stays away beyond that start period, an operator must
-   * act, so requests fail with `upgrade_first`.
-   */
-  isLevelPending(clock: Clock): boolean {
-    return !this.isUpgraded && clock.nowMs() < this.#pendingUntilMs;
-  }
-
-  /**
-   * Starts the FIRST_START_MS timeout after which `isLevelPending` is false. Called once this node
-   * leads, or has a leader or controller.
-   */
-  joined(clock: Clock): void {
-    this.#pendingUntilMs = Math.min(this.#pendingUntilMs, clock.nowMs() + FIRST_START_MS);
-  }
-
-  /**
-   * Adopts the leader's feature level. `isLevelPending` is false afterward, even if the level is
-   * unchanged.
-   */
-  learn(level: number): void {
-    this.#pendingUntilMs = Number.NEGATIVE_INFINITY;
-    this.raiseLevel(level);
-  }
-
-  get status(): LevelStatus {
-    const { featureLevel, featureLevelMax } = this;
-    return { upgraded: this.isUpgraded, featureLevel, featureLevelMax };
-  }
-
-  /**
-   * Raises and stores the feature level. A level that this build lacks is ignored; the nodes that
-   * have it will reject this node.
-   */
-  raiseLevel(level: number): void {
-    if (level > this.#featureLevel && level <= this.featureLevelMax) {
-      this.#featureLevel = level;
-      this.#options?.store(level);
-    }
-  }
-
-  /** Why the sender of this `hello` is too old for a link, if it is. Both nodes may log it. */
-  rejectionOf(hello: HelloMessage): string | undefined {
-    if (this.accepts(hello.featureLevelMax)) return undefined;
-    return (
-      `${hello.node} runs an older kvnode, which the other nodes no longer accept; ` +
-      `upgrade ${hello.node} to the version that they run`
-    );
+  /** Why a peer has just been rejected as too old, if one has. */
+  get recentRejection(): string | undefined {
+    const { recent } = this.#parts.refusals;
+    return this.#rejections.entries().find(([address, reason]) => recent[address] === reason)?.[1];
   }
 
   met(address: string, hello: HelloMessage): void {
     const name = this.#known.get(address)?.node ?? hello.node;
     if (name !== hello.node) this.#formerNames.set(address, name);
     this.#known.set(address, hello);
-    if (hello.featureLevelMax < this.featureLevelMax)
-      this.#pendingUntilMs = Number.NEGATIVE_INFINITY;
   }
 
   /** The ID of the process that last replied at this address or advertised it. */
   instanceAt(address: string): string | undefined {
     return this.#known.get(address)?.instance;
-  }
-
-  /** The PROTOCOL_REVISION of the process at this address. It is 0 for release 0.9 and earlier. */
-  protocolRevisionAt(address: string): number | undefined {
-    const hello = this.#known.get(address);
-    return hello && (hello.protocolRevision ?? 0);
   }
 
   /** The name of the node that another one has replaced at this address, if any. */

@@ -1,5 +1,6 @@
 /** Dials another node and exchanges `hello`, which every kind of link starts with. */
 import type { HelloMessage, PeerMessage } from "../contracts/protocol/messages.ts";
+import type { Builds } from "./builds.ts";
 import type { CloseCause, Link, Network } from "./network.ts";
 import type { LinkRefusals } from "./refusals.ts";
 
@@ -22,17 +23,30 @@ export interface DialParts {
   readonly network: Network;
   readonly hello: HelloMessage;
   readonly refusals?: LinkRefusals;
+  /** Closes the link if the peer is too old. Only a check that changes nothing may omit it. */
+  readonly builds?: Builds;
 }
 
 /** Makes one attempt to connect. No event is called from within this call. */
 export function dialLink(
   address: string,
-  { network, hello, refusals }: DialParts,
+  { network, hello, refusals, builds }: DialParts,
   events: DialEvents,
 ): Link {
   let helloBytes = 0;
   let isGreeted = false;
   let refusal: string | undefined;
+  function greet(peer: HelloMessage): void {
+    const rejection = builds?.rejectionOf(peer);
+    if (rejection === undefined) {
+      isGreeted = true;
+      events.advanced();
+      events.greeted(peer, helloBytes);
+    } else {
+      builds?.rejected(address, peer.node, rejection);
+      link.close(rejection);
+    }
+  }
   const link = network.connect(address, {
     advanced: events.advanced,
     opened(opened) {
@@ -45,9 +59,7 @@ export function dialLink(
         refusals?.note(address, refusal);
         link.close(`refused: ${refusal}`);
       } else if (message.type === "hello" && !isGreeted) {
-        isGreeted = true;
-        events.advanced();
-        events.greeted(message, helloBytes);
+        greet(message);
       } else if (message.type !== "hello" && isGreeted) {
         events.message(message);
       } else {

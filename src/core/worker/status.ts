@@ -47,7 +47,7 @@ export function workerStatusOf({ node, map, controller, contact }: ReadinessOpti
     primaries: partitions.filter(({ role }) => role === "primary").length,
     partitions,
     possibleLoss: groups.flatMap(([, { possibleLoss }]) => possibleLoss),
-    ...node.builds.status,
+    ...node.builds.level.status,
     ...node.reachability.status,
     memory: node.memory.status,
     ...upkeepOf(node),

@@ -5,7 +5,7 @@
  */
 
 import { delay } from "#base/clock.ts";
-import { KvError } from "#base/errors.ts";
+import { KvError, refusal } from "#base/errors.ts";
 import { randomId } from "#base/random.ts";
 import type { CreateEngine } from "../contracts/interfaces/engine.ts";
 import type { ForwardPort } from "../contracts/interfaces/forward-port.ts";
@@ -22,6 +22,7 @@ import {
   keepsOtherData,
   type ReplicaReport,
 } from "../contracts/protocol/heartbeat.ts";
+import { FEATURE_LEVEL_MIN, hasOldLevel } from "../contracts/protocol/protocol.ts";
 import { createEngine } from "../engine/engine.ts";
 import { generationOf } from "../entries/formats/epoch.ts";
 import { CrashProber } from "../links/crash-prober.ts";
@@ -227,7 +228,7 @@ export class Worker {
     const crashed = this.#missingPrimaries().filter((primary) => addresses.has(primary.address));
     const refusing = [...new Set(crashed.map(({ worker }) => worker))];
     return {
-      featureLevelMax: this.node.builds.featureLevelMax,
+      featureLevelMax: this.node.builds.level.max,
       id: nodeId,
       address,
       cluster,
@@ -276,8 +277,12 @@ export class Worker {
         ),
       });
     }
-    this.node.builds.raiseLevel(answer.featureLevel ?? 0);
-    this.node.builds.joined(this.#parts.clock);
+    const { featureLevel = 0, mapVersion } = answer;
+    // A controller of 1.0.0-rc.2 raises a new cluster to level 7 only with its first map.
+    if (featureLevel < FEATURE_LEVEL_MIN && mapVersion > 0) {
+      throw refusal("upgrade_first", `${hasOldLevel("The cluster")}.`);
+    }
+    this.node.builds.level.raise(featureLevel);
     this.#hasSuccessors = answer.successors ?? true;
     const updates = this.map.take(answer);
     this.node.clusterId = answer.cluster.id;

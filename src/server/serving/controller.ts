@@ -46,10 +46,10 @@ export function serveController(options: ServeInput<ControllerSettings>): Promis
     ...options,
     requestMsMax: configured.replicationTimeoutMs,
     whileStarting: () => errorAnswer(refusal("controller_unavailable", STARTING)),
-    async start({ port, connections, security, stalls, stopping, closeLast, fail }) {
+    async start({ port, connections, security, stalls, stopping, closeLast }) {
       const settings = withListeningPort(configured, port);
       if (configured.etcd !== undefined) security.certificates.watchEtcd(configured.etcd);
-      const parts = { settings, logger, closeLast, onOldRelease: fail };
+      const parts = { settings, logger, closeLast };
       const { service, peers, end, clusterId } =
         configured.etcd === undefined
           ? startupStep(() => startEmbedded(parts))
@@ -77,7 +77,6 @@ interface StartParts {
   readonly settings: ControllerSettings;
   readonly logger: Logger;
   closeLast(store: { close(): void }): void;
-  onOldRelease(error: Error): void;
 }
 
 interface Started extends Pick<Application, "peers" | "end"> {

@@ -2,7 +2,7 @@
 
 import { poll } from "#base/clock.ts";
 import { checkLoneData } from "#core/replication/node/lone-data.ts";
-import { MembershipCheck, namedNodes } from "#core/replication/node/membership-check.ts";
+import { MembershipCheck } from "#core/replication/node/membership-check.ts";
 import { Node } from "#core/replication/node/node.ts";
 import { AutoJoin } from "#core/routing/group/auto-join.ts";
 import { createForwardingService, createRedirectingService } from "#core/routing/group/service.ts";
@@ -50,18 +50,13 @@ export function serveGroupNode(
         here: anyKey.here,
         service: autoFailover ? anyKey : createRedirectingService(node, anyKey),
         anyKey,
-        async prepare(releases) {
+        async prepare() {
           checkLoneData(node);
           anyKey.watchOutages();
-          const members = namedNodes(node);
-          if (members.length > 0) await releases.run(members);
           membership.start();
           // Check whether this node already belongs to a group, unless the OS has just chosen its
           // port (PORT=0), which no group can know.
           if (configured.port !== 0) await membership.listen();
-          if (releases.isRunning) await releases.outcome.then(() => membership.listen());
-          // An empty follower learns its members from the node that dials it.
-          if (configured.role === "leader" || !node.group.empty) await releases.run([]);
         },
         start() {
           node.start();

@@ -20,7 +20,7 @@ import type { LoadingPort } from "./loading-port.ts";
 import { ProgressReports, type ProgressReportsParts } from "./progress/progress-reports.ts";
 import { openClientSecurity, type Security, startSecurity } from "./security.ts";
 import { StallMonitor, TICK_EVERY_MS } from "./stall-monitor.ts";
-import { failStartup, startupStep } from "./start-failure.ts";
+import { startupStep } from "./start-failure.ts";
 
 /** How long the last responses get before the remaining client connections are closed. */
 const LAST_ANSWERS_MS = 100;
@@ -80,8 +80,6 @@ export interface ProcessParts {
   readonly stopping: AbortSignal;
   /** Registers something to close after the server stops, even on an error. Newest first. */
   closeLast(store: { close(): void }): void;
-  /** Shuts the running process down, as if its start had failed with this error. */
-  fail(error: Error): void;
   /** Shuts the running process down, as a signal would. `cause` is logged. */
   stop(cause: string): void;
 }
@@ -121,7 +119,7 @@ export async function serveProcess<Link>(options: ServeOptions<Link>): Promise<v
   using checking = new Owner(systemClock);
   const stores: { close(): void }[] = [];
   const stopping = new AbortController();
-  const failure = Promise.withResolvers<Error | string>();
+  const stopRequest = Promise.withResolvers<string>();
   void stopSignal.then(() => stopping.abort());
   try {
     const application = await start({
@@ -131,8 +129,7 @@ export async function serveProcess<Link>(options: ServeOptions<Link>): Promise<v
       stalls: stalls.read,
       stopping: stopping.signal,
       closeLast: (store) => stores.push(store),
-      fail: failure.resolve,
-      stop: failure.resolve,
+      stop: stopRequest.resolve,
     });
     answer = (request) => application.fetch(request);
     started.resolve();
@@ -152,10 +149,9 @@ export async function serveProcess<Link>(options: ServeOptions<Link>): Promise<v
     logger.info("node.started", { version, ...urls, ...described });
     security.warn();
     options.onStarted?.();
-    const cause = await Promise.race([stopSignal, failure.promise]);
-    if (!(cause instanceof Error)) logger.info("node.stopping", { signal: cause });
+    const cause = await Promise.race([stopSignal, stopRequest.promise]);
+    logger.info("node.stopping", { signal: cause });
     await application.end();
-    if (cause instanceof Error) failStartup(cause);
   } catch (error) {
     if (!stopping.signal.aborted || error !== stopping.signal.reason) throw error;
     logger.info("node.stopping", { signal: await stopSignal });

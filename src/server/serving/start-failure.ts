@@ -7,7 +7,6 @@ import { PortError } from "#base/net/listeners.ts";
 import { SocketFileError } from "#base/net/unix-socket.ts";
 import { CommandError, EXIT } from "#base/process/exit-code.ts";
 import { StorageError } from "#core/contracts/interfaces/storage.ts";
-import { OldReleaseError } from "#core/contracts/protocol/old-release.ts";
 import { ClusterSettingError } from "#core/controller/identity.ts";
 import { LoneDataError } from "#core/replication/node/lone-data.ts";
 import { OtherWorkerError } from "#core/worker/directory-owner.ts";
@@ -22,7 +21,6 @@ const EXPECTED = [
   ClusterSettingError,
   OtherClusterError,
   OtherWorkerError,
-  OldReleaseError,
   LoneDataError,
 ];
 

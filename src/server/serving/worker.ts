@@ -4,7 +4,7 @@ import { ControllerList } from "#core/worker/controller-list.ts";
 import { Worker } from "#core/worker/worker.ts";
 import type { ReadSettings } from "../config/read-settings.ts";
 import type { WorkerSettings } from "../config/settings.ts";
-import { askRelease, createHttpController } from "../transport/http-controller.ts";
+import { createHttpController } from "../transport/http-controller.ts";
 import { createForward } from "./forward.ts";
 import { DRAIN_MS, servePeerNode } from "./peer-node.ts";
 import type { ServeInput } from "./process.ts";
@@ -53,11 +53,7 @@ export function serveWorker(
         here: worker.service.partitioned.here,
         service: worker.service,
         anyKey: worker.service,
-        prepare(releases) {
-          worker.service.watchOutages();
-          for (const address of controllers) releases.include(address, () => askRelease(address));
-          return releases.run(worker.directory.addresses());
-        },
+        prepare: async () => worker.service.watchOutages(),
         start: () => {
           controller.start();
           worker.start();

@@ -1,19 +1,16 @@
 /** A worker's client for the controller, with one HTTP request per heartbeat. */
 
 import { tryParse } from "#base/encoding/json-text.ts";
-import { withoutHttps } from "#base/endpoints/loopback.ts";
 import { errorIn, type KvError } from "#base/errors.ts";
 import { DialError, whyClosed } from "#base/net/dial.ts";
 import { requestTo } from "#base/net/http-connection.ts";
 import { HttpPool } from "#base/net/http-pool.ts";
 import { systemClock } from "#base/scheduling/system-clock.ts";
-import type { ControllerStatus } from "#core/contracts/api/status.ts";
 import type {
   Heartbeat,
   HeartbeatAnswer,
   ListedController,
 } from "#core/contracts/protocol/heartbeat.ts";
-import { CHECK_MS, type ReleaseReport } from "#core/contracts/protocol/old-release.ts";
 
 /**
  * The client rejects with a KvError if the controller refuses, and with an Error if it is
@@ -62,24 +59,6 @@ export function createHttpController(address: string, timeoutMs: number): Listed
   function silent(how: "in time" | "at all"): Error {
     return new Error(`The controller at ${address} did not answer ${how}; is it running?`);
   }
-}
-
-/**
- * Asks a controller of any release for the cluster's feature levels and workers. Resolves to
- * undefined if there is no such answer.
- */
-export async function askRelease(address: string): Promise<ReleaseReport | undefined> {
-  const pool = new HttpPool(systemClock.longWork.ownClock);
-  const request = requestTo(address, { method: "GET", path: "/status", headers: [] });
-  const exchange = await pool.exchange(address, request, CHECK_MS);
-  pool.close();
-  const body = exchange.kind === "answer" ? tryParse(exchange.body) : undefined;
-  const status = body as Partial<ControllerStatus> | undefined;
-  if (status?.role !== "controller") return undefined;
-  const { node = "The controller", featureLevel = 0, featureLevelMax = 0, workers = [] } = status;
-  // Among themselves, nodes write addresses with http:// even if they use TLS.
-  const members = workers.map((worker) => withoutHttps(worker.address));
-  return { name: node, featureLevel, featureLevelMax, members };
 }
 
 /**

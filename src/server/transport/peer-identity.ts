@@ -97,19 +97,12 @@ export class PeerIdentity {
 
 async function identityOf(address: string, socket: Socket): Promise<Identity> {
   const connection = new HttpConnection(socket);
-  async function get(path: string, ...headers: string[]) {
-    const request = requestTo(address, { method: "GET", path, headers });
-    const exchange = await connection.exchange(request, ANSWER_MS_MAX);
-    if (exchange.kind !== "answer") throw new Error(`${address} did not say who it is`);
-    return exchange.status === 200 ? tryParse(exchange.body) : undefined;
-  }
-  // Release 0.8 does not know this request. Its /status has everything except the process's ID.
-  const answer: Partial<Identity> & { cluster?: { id?: string } } =
-    (await get(PEER_PATH, `${IDENTIFY_HEADER}: 1`)) ?? (await get("/status?data=false")) ?? {};
+  const headers = [`${IDENTIFY_HEADER}: 1`];
+  const request = requestTo(address, { method: "GET", path: PEER_PATH, headers });
+  const exchange = await connection.exchange(request, ANSWER_MS_MAX);
+  if (exchange.kind !== "answer") throw new Error(`${address} did not say who it is`);
+  const answer: Partial<Identity> = (exchange.status === 200 && tryParse(exchange.body)) || {};
   connection.release();
-  return {
-    address: withoutHttps(String(answer.address)),
-    groupId: answer.groupId ?? answer.cluster?.id,
-    instance: answer.instance,
-  };
+  const { groupId, instance } = answer;
+  return { address: withoutHttps(String(answer.address)), groupId, instance };
 }

@@ -1,6 +1,6 @@
 /** The `hello` of a test that plays a node. */
 import type { HelloMessage } from "#core/contracts/protocol/messages.ts";
-import { FEATURE_LEVEL_MAX } from "#core/contracts/protocol/protocol.ts";
+import { FEATURE_LEVEL_MAX, PROTOCOL_REVISION } from "#core/contracts/protocol/protocol.ts";
 
 export function helloOf(node: string, changes: Partial<HelloMessage> = {}): HelloMessage {
   return {
@@ -10,11 +10,11 @@ export function helloOf(node: string, changes: Partial<HelloMessage> = {}): Hell
     address: `http://${node}`,
     instance: node,
     purpose: "replication",
-    isChecking: false,
     asksToJoin: false,
     build: undefined,
     hasDisk: false,
     featureLevelMax: FEATURE_LEVEL_MAX,
+    protocolRevision: PROTOCOL_REVISION,
     ...changes,
   };
 }

@@ -85,7 +85,7 @@ export class AppointedWorkers extends VirtualWorld {
 
   upgrade(): void {
     for (const { node } of this.#running.values()) {
-      node.builds.raiseLevel(node.builds.featureLevelMax);
+      node.builds.level.raise(node.builds.level.max);
     }
   }
 

@@ -18,7 +18,6 @@ export const TOPICS = [
   "keyspace",
   "cursor",
   "tracking",
-  // This topic is sent only from feature level 7 on.
   "rdb",
 ] as const;
 
@@ -68,10 +67,6 @@ export interface Peers {
   readonly isJoining: boolean;
   /** What an operator must do before this empty or removed node can join, if anything. */
   readonly requiredAction?: string | undefined;
-  /** Whether the feature level may rise in a moment, because the node or group has just started. */
-  readonly isLevelPending: boolean;
-  /** The feature level of the group or cluster, as far as this node knows. */
-  readonly featureLevel: number;
   /** Sends a message to every other node: at most once, and in the order of the calls. */
   broadcast(topic: Topic, payload: readonly string[]): void;
   /**

@@ -127,22 +127,11 @@ export interface Proposer {
   /** Whether every other member and learner has everything up to this sequence number. */
   isHeldByAll(sequence: number): boolean;
   /**
-   * `current` if all other members and learners run release 1.0 or later, and `earlier` if one runs
-   * an earlier release. `unknown` if this process has never been in contact with one of them. A
-   * partition does not know all workers, so it always reports `earlier`.
-   */
-  readonly releases: "current" | "earlier" | "unknown";
-  /**
    * Lets a single node drop the keys of the flushed databases without tombstones, and returns
    * whether they were dropped. All writes must be committed, and `Replica.isBeingRead` must be
    * false.
    */
   dropFlushed(): boolean;
-  /**
-   * The error to return instead of `upgrade_first` while the group has only just started, and its
-   * feature level may be about to rise.
-   */
-  readonly levelPending?: KvError | undefined;
   /**
    * The feature level whose formats this leader may write. Every follower gets this level before
    * any later entry. It may rise at any time, and never falls.

@@ -16,20 +16,24 @@ export interface LeaderRecord extends ControllerName {
   readonly attempt: number;
 }
 
+export interface Standby extends ControllerName {
+  readonly featureLevelMax: number;
+}
+
 export interface SharedStore {
   /** The `host:port` of each server, for messages. */
   readonly endpoints: readonly string[];
   /** Reads the current leader and a summary of the stored data. The read is linearizable. */
   observe(): Promise<Observation>;
   /** Lists this controller among the standbys for another `leaseMs`. */
-  standBy(controller: ControllerName, leaseMs: number): Promise<void>;
+  standBy(controller: Standby, leaseMs: number): Promise<void>;
   close(): void;
 }
 
 export interface Observation {
   readonly leader: LeaderRecord | undefined;
   /** The standby controllers. The list may include one that has just become the leader. */
-  readonly standbys: readonly ControllerName[];
+  readonly standbys: readonly Standby[];
   /** The identity of the stored cluster. Undefined if the store is empty. */
   readonly cluster: ClusterIdentity | undefined;
   /** The store's version, which rises with each commit. It is 0 if the store is empty. */

@@ -98,8 +98,7 @@ export const HEARTBEAT = object({
   id: about(NAME, "The worker's permanent, unique name."),
   address: text("http://worker1:8001", "The address at which other nodes reach the worker."),
   protocol: orElse(HEARTBEAT_PROTOCOL, whole(HEARTBEAT_PROTOCOL)),
-  build: rare(COUNT, "2 tells a controller of release 0.6 that the worker supports hash tags."),
-  featureLevelMax: rare(whole(5, { minimum: 0, maximum: 255 }), "The highest level it supports."),
+  featureLevelMax: rare(whole(8, { minimum: 0, maximum: 255 }), "The highest level it supports."),
   cluster: orElse(
     "",
     text("kvnode", {
@@ -155,8 +154,7 @@ export const HEARTBEAT_ANSWER = {
   spares: rare(
     textsByName({}, "By ID, the addresses of the running workers that no assignment names."),
   ),
-  upgraded: rare(TRUE, "Present together with `featureLevel`."),
-  featureLevel: rare(whole(5, "The cluster's feature level, once it has one.")),
+  featureLevel: rare(whole(8, "The cluster's feature level.")),
 };
 export type HeartbeatAnswer = Fields<typeof HEARTBEAT_ANSWER>;
 

@@ -1,12 +1,11 @@
 /**
- * Encodes the `hello` message. Releases up to 0.8 accept exactly four strings in it, so most of its
- * fields are sent as markers around the `instance` string:
+ * Encodes the `hello` message. It has the same four strings in every release, so that any node can
+ * be told why it is refused. Most of its fields are sent as markers around the `instance` string:
  *
- *   [checking~][calls~|topics~]INSTANCE[~B<build>][~C<cluster>][~D][~J][~R<revision>]~L<level>~4~2
+ *   [calls~|topics~]INSTANCE[~B<build>][~C<cluster>][~D][~J]~R<revision>~L<level>~4~2
  *
- * A new fact can also be appended as a field, and read only if bytes are left, because a node
- * ignores whatever follows the fields that it knows. Release 0.8 refuses such a `hello`, so no
- * release that runs beside 0.8 may send one.
+ * Append a new fact as a field, and read it only if bytes are left. A node ignores whatever follows
+ * the fields that it knows.
  */
 
 import type { Codec } from "#base/encoding/codec.ts";
@@ -14,30 +13,22 @@ import type { HelloMessage, LinkPurpose } from "./messages.ts";
 
 type MarkedFacts = Omit<HelloMessage, "type" | "cluster" | "node" | "address">;
 
-const START = /^(checking~)?(?:(calls|topics)~)?([^~]*)/;
+/** An empty node of 1.0.0-rc.2 puts `checking~` first while it asks its members for their release. */
+const START = /^(?:checking~)?(?:(calls|topics)~)?([^~]*)/;
 const BUILD_MARK = /~B(\d+)~/;
 const CLUSTER_MARK = /~C([^~]+)~/;
 const REVISION_MARK = /~R(\d+)~/;
-/**
- * Every release from 0.4 on ends the instance string with its feature level and `~4~2`, and
- * requires that `~4~2` from its peers.
- */
 const LEVEL_MARK = /~L(\d+)~4~2$/;
 
-/**
- * Returns the instance string with all its markers. Progress reports also name their sender by this
- * full string, because release 0.8 compares all of it.
- */
-export function toMarkedInstance(facts: MarkedFacts): string {
+function toMarkedInstance(facts: MarkedFacts): string {
   return [
-    facts.isChecking ? "checking~" : "",
     facts.purpose === "replication" ? "" : `${facts.purpose}~`,
     facts.instance,
     facts.build === undefined ? "" : `~B${facts.build}`,
     facts.clusterId === undefined ? "" : `~C${facts.clusterId}`,
     facts.hasDisk ? "~D" : "",
     facts.asksToJoin ? "~J" : "",
-    facts.protocolRevision === undefined ? "" : `~R${facts.protocolRevision}`,
+    `~R${facts.protocolRevision}`,
     `~L${facts.featureLevelMax}~4~2`,
   ].join("");
 }
@@ -47,18 +38,16 @@ export function toMarkedInstance(facts: MarkedFacts): string {
  * handshake gets far enough to tell a node of any release why it is refused.
  */
 export function fromMarkedInstance(text: string): MarkedFacts {
-  const [, checking, purpose = "replication", instance = ""] = START.exec(text) ?? [];
-  const protocolRevision = REVISION_MARK.exec(text)?.[1];
+  const [, purpose = "replication", instance = ""] = START.exec(text) ?? [];
   return {
     instance,
     purpose: purpose as LinkPurpose,
-    isChecking: checking !== undefined,
     build: BUILD_MARK.exec(text)?.[1],
     clusterId: CLUSTER_MARK.exec(text)?.[1],
     hasDisk: text.includes("~D~"),
     asksToJoin: text.includes("~J~"),
     featureLevelMax: Number(LEVEL_MARK.exec(text)?.[1] ?? 0),
-    protocolRevision: protocolRevision === undefined ? undefined : Number(protocolRevision),
+    protocolRevision: Number(REVISION_MARK.exec(text)?.[1] ?? 0),
   };
 }
 

@@ -50,8 +50,6 @@ export interface HelloMessage {
   readonly address: string;
   /** What the dialer opens the link for. The reply always says `replication`. */
   readonly purpose: LinkPurpose;
-  /** Whether the sender is still checking the releases of its members; see ReleaseCheck. */
-  readonly isChecking: boolean;
   /** Whether the sender is not a member yet, and asks to be added because it has AUTO_JOIN. */
   readonly asksToJoin: boolean;
   /**
@@ -59,16 +57,13 @@ export interface HelloMessage {
    * store.
    */
   readonly build: string | undefined;
-  /**
-   * The ID of a worker's cluster, or on a `calls` link the ID of a member's group. Sent from
-   * feature level 7 on.
-   */
+  /** The ID of a worker's cluster, or on a `calls` link the ID of a member's group. */
   readonly clusterId?: string | undefined;
   readonly hasDisk: boolean;
-  /** The highest feature level that the sender supports, or 0 before release 0.4. */
+  /** The highest feature level that the sender supports. */
   readonly featureLevelMax: number;
-  /** The sender's PROTOCOL_REVISION. Releases up to 0.9 have none. */
-  readonly protocolRevision?: number | undefined;
+  /** The sender's PROTOCOL_REVISION, or 0 if it sent none. */
+  readonly protocolRevision: number;
 }
 
 /** Rejects the connection with a reason. The link closes after this message. */
@@ -191,7 +186,7 @@ export interface StateMessage {
    * receiver from bootstrapping a second group.
    */
   readonly witness?: string | undefined;
-  /** The sender's feature level. */
+  /** The sender's feature level; see `FeatureLevel.known`. */
   readonly featureLevel: number;
   /**
    * The sender's estimate of the group clock, with its wall clock; see replication/clock/DESIGN.md.
@@ -200,8 +195,8 @@ export interface StateMessage {
 }
 
 /**
- * Passes the feature level from a leader to a follower whose level is lower, or that may be waiting
- * to learn the level. The message has no answer.
+ * Passes the feature level from a leader to a follower whose level is lower. A leader of 1.0.0-rc.2
+ * also sends it if its group stays at level 6. The message has no answer.
  */
 export interface LevelMessage extends OfEpoch {
   readonly type: "level";

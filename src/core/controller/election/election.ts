@@ -14,9 +14,11 @@ import type {
   FormerStore,
   Observation,
   SharedStore,
+  Standby,
 } from "../../contracts/interfaces/shared-store.ts";
 import { StorageError } from "../../contracts/interfaces/storage.ts";
 import type { ClusterIdentity } from "../../contracts/protocol/assignment.ts";
+import { FEATURE_LEVEL_MAX } from "../../contracts/protocol/protocol.ts";
 import type { ControllerParts } from "../controller.ts";
 import { ClusterSettingError, checkSettings } from "../identity.ts";
 import { DirectoryMove } from "./directory-move.ts";
@@ -26,7 +28,7 @@ import { Term } from "./term.ts";
 const POLLS_PER_LEASE = 10;
 const POLL_MS_MAX = 500;
 
-export interface ElectionParts extends Omit<ControllerParts, "store" | "counters"> {
+export interface ElectionParts extends Omit<ControllerParts, "store" | "counters" | "standbys"> {
   /** The URL at which other controllers reach this one. */
   readonly address: string;
   /** The store that all controllers share. The election does not close it. */
@@ -40,7 +42,7 @@ export class Election {
   /** Totals over all terms. */
   readonly counters = new ControllerCounters();
   /** The other controllers that could take over, as of the last successful poll. */
-  standbys: readonly ControllerName[] = [];
+  standbys: readonly Standby[] = [];
   /** The leader as of the last successful poll, if it is another controller. */
   other: ControllerName | undefined;
   /** Why the store can't be used, if it can't. */
@@ -113,7 +115,8 @@ export class Election {
     const { store, settings, address } = this.#parts;
     const seen = await store.observe();
     const { leader } = seen;
-    const self = { id: settings.nodeId, address };
+    const { nodeId: id, featureLevelMax = FEATURE_LEVEL_MAX } = settings;
+    const self = { id, address, featureLevelMax };
     this.standbys = seen.standbys.filter((one) => one.id !== self.id || one.address !== address);
     const isOwn = leader?.instance === this.#instance;
     if (!isOwn) void this.#stepDown("It no longer holds the lead in etcd.");
@@ -176,6 +179,7 @@ export class Election {
       ...this.#parts,
       settings: { ...settings, shared: true },
       counters: this.counters,
+      standbys: () => this.standbys,
       leadership,
       records,
       onFailure: (error) => this.#commitFailed(term, error),

@@ -104,7 +104,8 @@ export class ElectedController implements ControllerService {
   status(): ControllerStatus {
     const status = this.#term().view.status();
     const problem = this.problem() ?? null;
-    const election = { ...this.election(), standbys: this.#election.standbys };
+    const standbys = this.#election.standbys.map(({ id, address }) => ({ id, address }));
+    const election = { ...this.election(), standbys };
     return { ...status, uptimeMs: Math.round(this.uptimeMs()), problem, election };
   }
 

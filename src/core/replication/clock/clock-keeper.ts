@@ -49,7 +49,7 @@ export class ClockKeeper {
     this.#host = host;
     const { builds, clock, unixClock } = host.options;
     const metadata = metadataOf(host.replica.get(METADATA_KEY));
-    this.#hasStoredReadings = builds.storedLevel > 0;
+    this.#hasStoredReadings = builds.level.stored > 0;
     this.#stored = host.record.clock;
     if (unixClock !== undefined && !this.#hasPeer && !this.#hasOutrunReading(metadata)) {
       const stepped = () => void clock.after(0, () => this.#stepped());

@@ -97,7 +97,7 @@ export class Acceptor {
         // Accept the level only from the current leader. A leader of another group knows nothing
         // about this group's members.
         if (this.#state.follower.leadership?.link === link) {
-          this.#state.options.builds.learn(message.featureLevel);
+          this.#state.options.builds.level.raise(message.featureLevel);
         }
         return;
       default:
@@ -325,7 +325,6 @@ export class Acceptor {
     follower.follow({ link, epoch, address }, sharedUpTo);
     this.leaderAddress = address;
     state.afterwards(() => this.#sendState(link, epoch));
-    state.options.builds.joined(state.options.clock);
     state.options.followed();
   }
 
@@ -374,7 +373,7 @@ export class Acceptor {
       building: leads ? undefined : follower.core.building,
       leader: leads || wins ? options.address : (follower.leadership?.address ?? ""),
       witness: this.#witness,
-      featureLevel: options.builds.featureLevel,
+      featureLevel: options.builds.level.known,
       clock: this.#state.clock.report(),
     });
   }

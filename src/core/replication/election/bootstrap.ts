@@ -78,6 +78,9 @@ export function obstacleToBootstrap(
   const { sightings, record, options } = state;
   const { address, hello } = options;
   if (record.admittedTo !== undefined) return advice.refillInterrupted(address, record.admittedTo);
+  // A node that is too old for a link can't show that it holds the group's data.
+  const { recentRejection } = options.builds;
+  if (recentRejection !== undefined) return { reason: `${recentRejection}.` };
   const reported = [...answers.values()].flatMap(({ witness }) => witness ?? []);
   const hasReplied = (node: string) =>
     members.some(({ slot, address }) => address === node && answers.has(slot));

@@ -12,10 +12,12 @@ import {
   isNewer,
 } from "../../contracts/protocol/assignment.ts";
 import type { GroupIdentity } from "../../contracts/protocol/group-record.ts";
-import type { AnswerMessage } from "../../contracts/protocol/messages.ts";
+import type { StateMessage } from "../../contracts/protocol/messages.ts";
+import { FEATURE_LEVEL_MIN, hasOldLevel } from "../../contracts/protocol/protocol.ts";
+import { hasData } from "../../contracts/protocol/replica-state.ts";
 import { generationOf } from "../../entries/formats/epoch.ts";
 import type { Link } from "../../links/network.ts";
-import type { Member } from "../../links/peer-link.ts";
+import type { Member, PeerLink } from "../../links/peer-link.ts";
 import { PeerLinks } from "../../links/peer-links.ts";
 import type { FollowedLeader } from "../follower/group-follower.ts";
 import { givesWay } from "../founding.ts";
@@ -397,7 +399,7 @@ export class Roles {
         peerDown: (index) => active()?.peerDown(index),
         peerMessage: (index, message) => {
           if (!isPlausible(message)) return;
-          this.#learnLevel(message);
+          if (message.type === "state" && !this.#takesLevel(links.peers[index], message)) return;
           const address = links.peers[index]?.address ?? "";
           if (this.findings.answered(address, message)) active()?.message(index, message);
         },
@@ -408,14 +410,22 @@ export class Roles {
 
   /**
    * Adopts a member's higher feature level. A candidate needs the level before it fetches entries,
-   * and a leader may have missed a raise.
+   * and a leader may have missed a raise. Rejects the member and returns false if its data is from a
+   * group that is at level 6 for all that this node knows.
    */
-  #learnLevel(message: AnswerMessage): void {
+  #takesLevel(link: PeerLink | undefined, message: StateMessage): boolean {
     const { options, record } = this.#state;
-    if (message.type === "state" && record.identity !== undefined) {
-      const isOurs = message.identity?.groupId === record.identity.groupId;
-      if (isOurs) options.builds.raiseLevel(message.featureLevel);
-    }
+    const { level } = options.builds;
+    const isOurs = record.identity && message.identity?.groupId === record.identity.groupId;
+    if (isOurs) level.raise(message.featureLevel);
+    const isLevel6 = Math.max(level.known, message.featureLevel) < FEATURE_LEVEL_MIN;
+    // Nodes that have all been upgraded from that level accept each other.
+    const isEarlier = link?.peer?.featureLevelMax === FEATURE_LEVEL_MIN;
+    if (!isLevel6 || !isEarlier || !hasData(message.voteState)) return true;
+    const reason = hasOldLevel(link.peer.node);
+    options.builds.rejected(link.address, link.peer.node, reason);
+    link.reject(reason);
+    return false;
   }
 
   #backOff(): void {

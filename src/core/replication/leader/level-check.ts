@@ -7,26 +7,16 @@
 import { minOf } from "#base/structures/arrays.ts";
 import type { LeaderParts } from "./leadership.ts";
 
-interface Joined {
-  /** The level that the follower has, or has been sent. */
-  level: number;
-  /** Whether the follower may be waiting to learn whether the level will rise. */
-  mayWait: boolean;
-  readonly levelMax: number;
-}
-
 export class LevelCheck {
-  readonly #parts: LeaderParts;
-  /** The followers that have joined, by index. */
-  readonly #joined = new Map<number, Joined>();
-
   /** The level that all joined followers have been sent, and that entries may therefore use. */
   sent: number;
+  readonly #parts: LeaderParts;
+  /** By index, the level that each joined follower has, or has been sent. */
+  readonly #joined = new Map<number, number>();
 
   constructor(parts: LeaderParts) {
     this.#parts = parts;
-    this.sent = parts.links.builds.featureLevel;
-    parts.links.builds.joined(parts.clock);
+    this.sent = parts.links.builds.level.current;
   }
 
   /**
@@ -34,9 +24,7 @@ export class LevelCheck {
    * it stores the group's level before those entries.
    */
   joined(index: number, level: number): void {
-    const hello = this.#parts.links.peers[index]?.peer;
-    const levelMax = hello?.featureLevelMax ?? 0;
-    this.#joined.set(index, { level, levelMax, mayWait: level < levelMax });
+    this.#joined.set(index, level);
     this.check();
   }
 
@@ -44,26 +32,28 @@ export class LevelCheck {
     this.#joined.delete(index);
   }
 
-  /**
-   * Raises the level if all members support a higher one, and sends it to the followers below it.
-   */
   check(): void {
-    const { group, links, leadership, host, clock } = this.#parts;
-    const { builds } = links;
-    if (leadership.copies.size === 0 && !builds.isUpgraded) {
-      const others = host.roster.members.filter(({ slot }) => slot !== leadership.slot);
-      const levels = others.map(({ slot }) => this.#joined.get(links.indexOf(slot))?.levelMax ?? 0);
-      builds.raiseLevel(minOf([...levels, builds.featureLevelMax]));
+    const { group, links, leadership } = this.#parts;
+    const { level } = links.builds;
+    if (leadership.copies.size === 0 && level.known < level.max) {
+      level.raise(Math.max(level.current, minOf([...this.#supported(), level.max])));
     }
-    const { featureLevel } = builds;
-    const isSettled = !builds.isLevelPending(clock);
-    for (const [index, follower] of this.#joined) {
-      if (follower.level < featureLevel || (follower.mayWait && isSettled)) {
-        follower.level = featureLevel;
-        follower.mayWait = false;
-        links.peers[index]?.send({ type: "level", group, epoch: leadership.epoch, featureLevel });
-      }
+    const featureLevel = level.current;
+    for (const [index, known] of this.#joined) {
+      if (known >= featureLevel) continue;
+      this.#joined.set(index, featureLevel);
+      links.peers[index]?.send({ type: "level", group, epoch: leadership.epoch, featureLevel });
     }
     this.sent = featureLevel;
+  }
+
+  /** The highest level of each other member, including learners, or 0 if it has not joined. */
+  #supported(): number[] {
+    const { links, leadership, host } = this.#parts;
+    const others = host.roster.members.filter(({ slot }) => slot !== leadership.slot);
+    return others.map(({ slot }) => {
+      const hello = this.#joined.has(links.indexOf(slot)) ? links.at(slot)?.peer : undefined;
+      return hello?.featureLevelMax ?? 0;
+    });
   }
 }

@@ -16,7 +16,6 @@ import type {
   Waiter,
 } from "../../contracts/interfaces/proposer.ts";
 import type { CommitTimes } from "../../contracts/protocol/disk.ts";
-import { LEVEL_PENDING } from "../../contracts/protocol/protocol.ts";
 import type { Entry, Write } from "../../entries/formats/entry.ts";
 import { isStable } from "../../entries/group/quorum-entry.ts";
 import type { Replica } from "../../entries/replica.ts";
@@ -130,22 +129,8 @@ export class LeaderProposer implements Proposer {
     );
   }
 
-  get releases(): Proposer["releases"] {
-    const { leader, links } = this.#parts;
-    const revisions = links.peers
-      .filter((_, index) => !leader.followers[index]?.removed)
-      .map(({ address }) => links.builds.protocolRevisionAt(address));
-    if (leader.assigned || revisions.includes(0)) return "earlier";
-    return revisions.includes(undefined) ? "unknown" : "current";
-  }
-
   dropFlushed(): boolean {
     return this.#parts.host.dropFlushed();
-  }
-
-  get levelPending(): KvError | undefined {
-    const { links, clock } = this.#parts;
-    return links.builds.isLevelPending(clock) ? LEVEL_PENDING : undefined;
   }
 
   get featureLevel(): number {

@@ -5,12 +5,11 @@ import { named } from "#base/text/terms.ts";
 import { startWatchdog } from "#base/work/watchdog.ts";
 import type { GroupRecord } from "../../contracts/protocol/group-record.ts";
 import type { HelloMessage, StateMessage } from "../../contracts/protocol/messages.ts";
-import { hasData, withKeptData } from "../../contracts/protocol/replica-state.ts";
+import { hasData } from "../../contracts/protocol/replica-state.ts";
 import { isRemoved, type Membership } from "../../entries/group/membership.ts";
 import type { Builds } from "../../links/builds.ts";
 import { dialLink } from "../../links/handshake.ts";
 import type { Network } from "../../links/network.ts";
-import { canDetectLosses, type Lineage, lineageOf } from "../rollback/history.ts";
 import { type Explanation, toEmpty } from "./advice.ts";
 import { cannotJoin } from "./refusals.ts";
 import { hasMoved } from "./roster.ts";
@@ -24,6 +23,7 @@ export interface ProbeParts {
   readonly network: Network;
   readonly clock: Clock;
   readonly hello: HelloMessage;
+  readonly builds: Builds;
 }
 
 export interface Probed {
@@ -35,6 +35,7 @@ export interface Probed {
 /** Asks the node for its state. Rejects with `cannot_join` if it does not report one. */
 export function probe(address: string, parts: ProbeParts): Promise<Probed> {
   const { promise, resolve, reject } = Promise.withResolvers<Probed>();
+  const { builds, ...dialParts } = parts;
   let hello: HelloMessage | undefined;
   const fail = (problem: string) => reject(cannotJoin(address, problem));
   const unreachable = (reason: string) =>
@@ -42,11 +43,13 @@ export function probe(address: string, parts: ProbeParts): Promise<Probed> {
       `can't be reached from the leader (${reason}); start it, or check the URL and ` +
         `${named("PEER_SECRET")}`,
     );
-  const link = dialLink(address, parts, {
+  const link = dialLink(address, dialParts, {
     advanced: () => timer.restart(),
     greeted(peer) {
       hello = peer;
-      link.send(PRE_VOTE);
+      const rejection = builds.rejectionOf(peer);
+      if (rejection === undefined) link.send(PRE_VOTE);
+      else fail(`can't be added: ${rejection}`);
     },
     message(state) {
       if (state.type === "state" && hello !== undefined) resolve({ address, hello, state });
@@ -68,7 +71,6 @@ export function probe(address: string, parts: ProbeParts): Promise<Probed> {
 
 /** The state of the leader that checks a node. */
 export interface Host {
-  readonly builds: Builds;
   readonly group: {
     readonly record: GroupRecord;
     readonly roster: { readonly recorded: Membership | undefined };
@@ -76,13 +78,11 @@ export interface Host {
 }
 
 /** Returns why this node can't join the leader's group, if it can't. */
-export function obstacleOf(probed: Probed, { builds, group }: Host): Explanation | undefined {
+export function obstacleOf(probed: Probed, { group }: Host): Explanation | undefined {
   const { address, hello, state } = probed;
-  const { identity, promised: epoch, history = [] } = group.record;
+  const { identity, promised: epoch } = group.record;
   const isOurs = state.identity?.groupId === identity?.groupId;
   const that = (problem: string) => ({ reason: `The node at ${address} ${problem}.` });
-  if (!builds.accepts(hello.featureLevelMax))
-    return that("runs an earlier release; upgrade it first");
   const follows = state.leader !== "" && state.leader !== hello.address;
   if (hasData(state.voteState)) {
     const slot = state.voteState.provenance?.slot ?? -1;
@@ -103,10 +103,6 @@ export function obstacleOf(probed: Probed, { builds, group }: Host): Explanation
         `${old} and its ${named("ADDRESS")} is ${hello.address}; add it under that address`,
       );
     }
-    if (!canDrop(probed, { epoch, history })) {
-      const { reason } = that(`${old} which its release can't drop; upgrade it`);
-      return toEmpty(`${reason} If it still can't join after that,`, { ...hello, address });
-    }
   } else if ((follows && !isOurs) || state.promised > epoch) {
     return startEmpty(probed, "is a member of another group; check the URL");
   }
@@ -119,21 +115,9 @@ function startEmpty({ address, hello, state }: Probed, problem: string): Explana
   const unlessListed = `unless its ${named("MEMBERS")} lists this group`;
   const settings = ` and, ${unlessListed}, ${named("ROLE")}=follower.`;
   const lead = `The node at ${address} ${problem}, or`;
-  if (hasData(state.voteState)) {
-    // Before protocol revision 2, a node that knows of its removal refuses every backup.
-    const upgrade = (hello.protocolRevision ?? 0) < 2 ? " upgrade it," : "";
-    return toEmpty(lead + upgrade, { ...hello, address }, settings);
-  }
+  if (hasData(state.voteState)) return toEmpty(lead, { ...hello, address }, settings);
   const reason =
     `${lead} keep any lost-writes files from its directory, which holds nothing else, and ` +
     `restart it with an empty ${named("DATA_DIR")}${settings}`;
   return { reason, backUp: address, empty: address };
-}
-
-/** Whether this removed node would drop its old data to rejoin; see PROTOCOL_REVISION. */
-function canDrop({ hello: { protocolRevision = 0 }, state }: Probed, leader: Lineage): boolean {
-  if (protocolRevision !== 1) return protocolRevision > 1;
-  const { commitWatermark } = withKeptData(state.voteState);
-  const own = { ...lineageOf(state.voteState), commitWatermark };
-  return own.epoch <= leader.epoch && canDetectLosses(own, leader);
 }

@@ -9,7 +9,6 @@
 
 import type { Clock } from "#base/clock.ts";
 import { isSamePlace } from "#base/endpoints/loopback.ts";
-import type { Builds } from "../../links/builds.ts";
 import type { Group } from "../group/group.ts";
 import type { Explanation } from "../membership/advice.ts";
 import { obstacleOf, type Probed } from "../membership/probe.ts";
@@ -27,7 +26,6 @@ interface Host {
   readonly settings: NodeSettings;
   readonly hello: { readonly instance: string };
   readonly clock: Clock;
-  readonly builds: Builds;
   readonly group: Group;
   readonly dialers: readonly string[];
   probe(address: string): Promise<Probed>;

@@ -16,6 +16,7 @@ import {
   type LinkPurpose,
   type PeerMessage,
 } from "../../contracts/protocol/messages.ts";
+import { FEATURE_LEVEL_MIN, hasOldLevel } from "../../contracts/protocol/protocol.ts";
 import { answerToProbe, isProbe } from "../../links/mtu-probe.ts";
 import type { Link, LinkEvents } from "../../links/network.ts";
 import type { ConnectionParts } from "../../links/peer-connection.ts";
@@ -230,14 +231,14 @@ export class InboundLinks {
 
   /** Refuses the link and returns true if the peer is too old. The peer then closes it. */
   #rejectsOutdated(link: Link, hello: HelloMessage): boolean {
-    const { builds, logger } = this.#options;
-    const reason = builds.rejectionOf(hello);
-    if (reason === undefined) {
-      return false;
-    }
-    logger.error("peer.outdated", { peer: hello.node, address: hello.address, reason });
+    const reason = this.#options.builds.rejectionOf(hello);
+    if (reason !== undefined) this.#reject(link, hello, reason);
+    return reason !== undefined;
+  }
+
+  #reject(link: Link, { address, node }: HelloMessage, reason: string): void {
+    this.#options.builds.rejected(address, node, reason);
     link.send({ type: "refuse", reason });
-    return true;
   }
 
   #fromPeer(inbound: InboundLink, hello: HelloMessage, message: FromPeer): void {
@@ -252,6 +253,10 @@ export class InboundLinks {
       const { group } = message;
       if (groups.get(group)?.linkClosed(link, LEFT)) this.#options.leaderLost(hello, undefined);
       logger.debug("leader.left", { leader: hello.node, group });
+    } else if (message.type === "level" && message.featureLevel < FEATURE_LEVEL_MIN) {
+      this.#reject(link, hello, hasOldLevel(hello.node));
+      // Drop the entries that follow, until the leader has closed the link.
+      inbound.hello = undefined;
     } else if (message.type !== "pong" && !isAnswer(message)) {
       groups.get(message.group)?.message(link, hello.address, message);
     }

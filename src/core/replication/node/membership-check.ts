@@ -227,7 +227,7 @@ export class MembershipCheck {
     const own = node.settings.address;
     const link = dialLink(
       address,
-      { network, hello: node.hello, refusals: node.refusals },
+      { network, hello: node.hello, refusals: node.refusals, builds: node.builds },
       {
         advanced: () => {
           peer.heardAtMs = clock.nowMs();

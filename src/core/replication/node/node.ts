@@ -24,12 +24,13 @@ import { emptyRecord } from "../../contracts/protocol/group-record.ts";
 import type { HelloMessage } from "../../contracts/protocol/messages.ts";
 import {
   FEATURE_LEVEL_MAX,
-  isOldLevel,
+  FEATURE_LEVEL_MIN,
   PROTOCOL_REVISION,
 } from "../../contracts/protocol/protocol.ts";
 import type { Replica } from "../../entries/replica.ts";
 import { Builds } from "../../links/builds.ts";
 import { CrashProber } from "../../links/crash-prober.ts";
+import { FeatureLevel } from "../../links/feature-level.ts";
 import { LinkPool } from "../../links/link-pool.ts";
 import type { Link, LinkEvents, Network } from "../../links/network.ts";
 import { SILENCE_MAX_MS } from "../../links/peer-connection.ts";
@@ -80,7 +81,6 @@ export class Node {
   readonly memory: Memory;
   /** Whether stored data survives a restart. */
   readonly durable: boolean;
-  /** The releases and feature levels that the other nodes support. */
   readonly builds: Builds;
   readonly refusals: LinkRefusals;
   readonly reachability: Reachability;
@@ -129,16 +129,10 @@ export class Node {
     const replicas = () => Array.from(this.#groups.values(), ({ replica }) => replica);
     this.memory = new Memory(settings, parts.logger, parts.residentBytes, replicas);
     this.hello = createHello(parts, this);
-    const { featureLevelMax } = this.hello;
     this.#stored = new Map([...storage.load()].map((stored) => [stored.group, stored]));
-    const builds = new Builds({
-      storedLevel: storedLevelOf(this.takeStored(LEVEL_GROUP), featureLevelMax),
-      featureLevelMax,
-      store: (featureLevel) => {
-        this.journal.schedule(once(levelChange(featureLevel)));
-        parts.logger.info("upgrade.complete", { featureLevel });
-      },
-    });
+    const refusals = new LinkRefusals(parts.clock);
+    this.refusals = refusals;
+    const builds = new Builds({ level: this.#loadLevel(), refusals, logger: parts.logger });
     this.builds = builds;
     const silenceMs = silenceFor(settings.failoverMs);
     const disk = new DiskMonitor({
@@ -147,13 +141,10 @@ export class Node {
       logger: parts.logger,
     });
     this.disk = disk;
-    const refusals = new LinkRefusals(parts.clock);
-    this.refusals = refusals;
     const heard = (atMs: number) => (this.#heardAtMs = atMs);
     const linkParts = { ...parts, hello: this.hello, builds, refusals, silenceMs, disk, heard };
     this.#pool = new LinkPool(linkParts);
-    const first = isOldLevel(builds.storedLevel) ? [levelChange(builds.featureLevel)] : [];
-    this.journal = new Journal({ ...parts, disk, first });
+    this.journal = new Journal({ ...parts, disk });
     disk.room = storage.space && new DiskRoom(storage.space, this, parts.logger);
     this.#inbound = new InboundLinks({
       ...linkParts,
@@ -190,6 +181,20 @@ export class Node {
     if (role !== "worker") this.#addOnlyGroup();
   }
 
+  #loadLevel(): FeatureLevel {
+    const max = this.hello.featureLevelMax;
+    const store = (featureLevel: number) => {
+      this.journal.schedule(once(levelChange(featureLevel)));
+      if (featureLevel > FEATURE_LEVEL_MIN)
+        this.#parts.logger.info("upgrade.complete", { featureLevel });
+    };
+    return new FeatureLevel({
+      stored: storedLevelOf(this.takeStored(LEVEL_GROUP), max),
+      max,
+      store,
+    });
+  }
+
   #createReachability(): Reachability {
     return new Reachability({
       ...this.#parts,
@@ -211,7 +216,7 @@ export class Node {
 
   /** Asks the node at this address for its state, before it is added to the group. */
   probe(address: string): Promise<Probed> {
-    return probe(address, { ...this.#parts, hello: this.hello });
+    return probe(address, { ...this.#parts, hello: this.hello, builds: this.builds });
   }
 
   /** The only group of a node that is not a worker. */
@@ -226,12 +231,9 @@ export class Node {
     return this.settings.role === "worker" ? this.clusterId : this.group.record.identity?.groupId;
   }
 
-  /**
-   * The feature level that all members support. A request for a feature of a higher level must be
-   * refused with `upgrade_first`.
-   */
+  /** The feature level that all members support. */
   get featureLevel(): number {
-    return this.builds.featureLevel;
+    return this.builds.level.current;
   }
 
   /**
@@ -566,19 +568,15 @@ function createHello({ settings, storage, random, build }: NodeParts, node: Node
     address: settings.address,
     instance: randomId(random),
     purpose: "replication",
-    isChecking: false,
     get asksToJoin() {
       return node.asksToJoin;
     },
     build: build?.id,
-    // Send the ID only from level 7 on. Release 0.8 would take a `hello` whose cluster ID has
-    // changed for that of another process.
     get clusterId() {
-      return node.featureLevel >= 7 ? node.clusterId : undefined;
+      return node.clusterId;
     },
     hasDisk: storage.durable,
     featureLevelMax,
-    // A test that lowers the level imitates an earlier release, which sends no revision.
-    protocolRevision: featureLevelMax < FEATURE_LEVEL_MAX ? undefined : PROTOCOL_REVISION,
+    protocolRevision: PROTOCOL_REVISION,
   };
 }

@@ -55,8 +55,6 @@ export interface JournalOptions {
   readonly clock: Clock;
   readonly logger: Logger;
   readonly disk?: Pick<DiskMonitor, "committed" | "endTurn">;
-  /** Changes to add to the first transaction. They do not trigger a transaction themselves. */
-  readonly first?: readonly GroupChange[];
 }
 
 export class Journal {
@@ -72,7 +70,6 @@ export class Journal {
   /** The participants whose changes are waiting for the disk. */
   #waiting: Participant[] = [];
   #backlog: GroupChange[] = [];
-  #first: readonly GroupChange[];
   #failure: StorageError | undefined;
   #stopped = false;
   observer: JournalObserver | undefined;
@@ -83,7 +80,6 @@ export class Journal {
 
   constructor(options: JournalOptions) {
     this.#options = options;
-    this.#first = options.first ?? [];
   }
 
   /** The current disk error, if any. */
@@ -175,8 +171,7 @@ export class Journal {
   #store(changes: readonly GroupChange[]): void {
     const { storage, clock, disk } = this.#options;
     const startedMs = clock.nowMs();
-    storage.commit(this.#first.length === 0 ? changes : [...this.#first, ...changes]);
-    this.#first = [];
+    storage.commit(changes);
     const endedMs = clock.nowMs();
     disk?.committed(startedMs, endedMs, changes);
     if (this.observer !== undefined) {

@@ -34,11 +34,11 @@ export function linkedForward(options: CallerOptions): KeyForward {
   function dial(address: string): OutgoingCalls {
     // Unlike a replication message, a call does not name its group. The `hello` therefore carries
     // the ID of the group or cluster.
-    const clusterId = node.builds.featureLevel >= 7 ? node.storeId : undefined;
     return new OutgoingCalls({
       ...options,
       address,
-      hello: { ...node.hello, purpose: "calls", clusterId },
+      hello: { ...node.hello, purpose: "calls", clusterId: node.storeId },
+      builds: node.builds,
       greeted(peer, handshakeMs) {
         node.builds.met(address, peer);
         node.reachability.noteHandshake(address, handshakeMs);

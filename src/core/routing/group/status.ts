@@ -61,7 +61,7 @@ export function statusOf(node: Node): NodeStatus {
     storageFailed: journal.failure !== undefined,
     disk: node.disk.status,
     ...node.disk.roomStatus,
-    ...node.builds.status,
+    ...node.builds.level.status,
     memory: node.memory.status,
   };
 }

@@ -59,6 +59,7 @@ export class Mesh implements Peers {
     this.#parts = {
       ...options,
       hello: { ...node.hello, purpose: "topics" },
+      builds: node.builds,
       timeoutMs: node.settings.replicationTimeoutMs,
       bytesMax: peerBytesOf(node.settings),
       isReached: (instance) =>
@@ -80,15 +81,6 @@ export class Mesh implements Peers {
 
   get requiredAction(): string | undefined {
     return this.#options.directory.requiredAction?.();
-  }
-
-  get featureLevel(): number {
-    return this.#options.node.builds.featureLevel;
-  }
-
-  get isLevelPending(): boolean {
-    const { node, clock } = this.#options;
-    return node.builds.isLevelPending(clock);
   }
 
   /** How many links other nodes have open to this one. */

@@ -8,8 +8,8 @@ import type { ByteReader, ByteWriter } from "#base/encoding/codec.ts";
 import type { LongWork } from "#base/scheduling/long-work.ts";
 import type { ProcessClock } from "#base/scheduling/process-clock.ts";
 import type { HelloMessage } from "../../contracts/protocol/messages.ts";
-import { dialLink, type LinkTraffic } from "../../links/handshake.ts";
-import type { Link, Network } from "../../links/network.ts";
+import { type DialParts, dialLink, type LinkTraffic } from "../../links/handshake.ts";
+import type { Link } from "../../links/network.ts";
 import { BatchStream } from "../calls/batch-stream.ts";
 import { IDLE_MS } from "../calls/outgoing-calls.ts";
 import { admits, type PeerDirectory } from "./directory.ts";
@@ -22,10 +22,8 @@ const CHECK_EVERY_MS = 250;
  */
 export const PATIENCE_MS = 10_000;
 
-export interface LinkParts {
-  readonly hello: HelloMessage;
+export interface LinkParts extends DialParts {
   readonly directory: PeerDirectory;
-  readonly network: Network;
   readonly clock: ProcessClock;
   /** How long a node may take to respond. */
   readonly timeoutMs: number;

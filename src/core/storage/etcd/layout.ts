@@ -2,9 +2,12 @@
 
 import { StorageError } from "../../contracts/interfaces/storage.ts";
 import type { ClusterIdentity } from "../../contracts/protocol/assignment.ts";
+import { FEATURE_LEVEL_MAX } from "../../contracts/protocol/protocol.ts";
 
-/** A controller refuses a store with a higher format. */
-export const FORMAT = 1;
+/** The format of a store at this feature level. A controller refuses that of a level it lacks. */
+export function formatAt(featureLevel: number): number {
+  return featureLevel > 7 ? featureLevel - 6 : 1;
+}
 
 /** The value of the head key. A commit takes effect when it replaces this value. */
 export interface Head {
@@ -17,7 +20,7 @@ export interface Head {
   readonly checksum: number;
 }
 
-const EMPTY_HEAD: Head = { format: FORMAT, cluster: undefined, first: 1, last: 0, checksum: 0 };
+const EMPTY_HEAD: Head = { format: 1, cluster: undefined, first: 1, last: 0, checksum: 0 };
 
 export class Layout {
   readonly prefix: string;
@@ -44,12 +47,12 @@ export class Layout {
   parseHead(text: string | undefined): Head {
     if (text === undefined) return EMPTY_HEAD;
     const head = this.parse<Head>(text);
-    if (head.format > FORMAT) {
+    if (head.format > formatAt(FEATURE_LEVEL_MAX)) {
       throw new StorageError(
         `A newer kvnode wrote the keys under ${this.prefix} in etcd; upgrade this controller.`,
       );
     }
-    if (head.format !== FORMAT) throw this.damaged();
+    if (!(head.format >= 1)) throw this.damaged();
     return head;
   }
 

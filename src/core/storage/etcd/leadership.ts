@@ -13,7 +13,7 @@ import type { ControllerLeadership } from "../../contracts/interfaces/shared-sto
 import { StorageError } from "../../contracts/interfaces/storage.ts";
 import type { ClusterIdentity } from "../../contracts/protocol/assignment.ts";
 import type { EtcdClient } from "./client.ts";
-import { FORMAT, type Head, type Layout } from "./layout.ts";
+import { formatAt, type Head, type Layout } from "./layout.ts";
 import {
   bytesOf,
   deleteRange,
@@ -104,8 +104,9 @@ export class EtcdLeadership implements ControllerLeadership {
       puts.push(put(key, bytes.subarray(start, start + CHUNK_BYTES)));
     }
     const identity = changes.findLast(({ kind }) => kind === "cluster");
+    const level = changes.findLast(({ kind }) => kind === "upgrade");
     const head: Head = {
-      format: FORMAT,
+      format: level === undefined ? before.format : formatAt(Number(level.value)),
       cluster: identity === undefined ? before.cluster : (identity.value as ClusterIdentity),
       first: rewrites ? before.last + 1 : before.first,
       last: before.last + puts.length,

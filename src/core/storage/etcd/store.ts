@@ -6,8 +6,10 @@ import type {
   LeaderRecord,
   Observation,
   SharedStore,
+  Standby,
 } from "../../contracts/interfaces/shared-store.ts";
 import { StorageError } from "../../contracts/interfaces/storage.ts";
+import { FEATURE_LEVEL_MIN } from "../../contracts/protocol/protocol.ts";
 import { EtcdClient, type EtcdOptions, hostOf } from "./client.ts";
 import { Layout } from "./layout.ts";
 import { EtcdLeadership } from "./leadership.ts";
@@ -55,21 +57,25 @@ export class EtcdStore implements SharedStore {
     const { cluster, last } = layout.parseHead(headText);
     return {
       leader: leaderText === undefined ? undefined : layout.parse<LeaderRecord>(leaderText),
-      standbys: standbys.map((text) => layout.parse<ControllerName>(text)),
+      // A standby of 1.0.0-rc.2 names no level.
+      standbys: standbys.map((text) => ({
+        featureLevelMax: FEATURE_LEVEL_MIN,
+        ...layout.parse<ControllerName>(text),
+      })),
       cluster,
       version: last,
       acquire: (leader, leaseMs) => this.#acquire({ leaderText, headText }, leader, leaseMs),
     };
   }
 
-  async standBy({ id, address }: ControllerName, leaseMs: number): Promise<void> {
+  async standBy(standby: Standby, leaseMs: number): Promise<void> {
     const client = this.#client;
     const ID = this.#standbyLease;
     const renewed = ID && (await client.call<LeaseResponse>("/v3/lease/keepalive", { ID }));
     if (renewed && Number(renewed.TTL) > 0) return;
     const lease = await this.#grant(leaseMs);
-    const key = `${this.#layout.standbys.from}${id} ${address}`;
-    const success = [put(key, JSON.stringify({ id, address }), lease.ID)];
+    const key = `${this.#layout.standbys.from}${standby.id} ${standby.address}`;
+    const success = [put(key, JSON.stringify(standby), lease.ID)];
     await client.call("/v3/kv/txn", { success });
     this.#standbyLease = lease.ID;
   }

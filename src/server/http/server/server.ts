@@ -138,6 +138,7 @@ export function listen<Data>(options: ListenOptions<Data>): Listeners<Server<Dat
 function takeProgressReport({ headers }: Request): Response | undefined {
   const peer = headers.get(PROGRESS_HEADER);
   if (peer === null || peer.length > PEER_NAME_MAX) return undefined;
+  // A node of 1.0.0-rc.2 names itself with the markers of its `hello`.
   systemClock.longWork.reported(fromMarkedInstance(peer).instance);
   return new Response(null, { status: 204, headers: { "cache-control": NO_STORE } });
 }

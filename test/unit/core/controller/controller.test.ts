@@ -6,10 +6,12 @@ import { join } from "node:path";
 import { KvError } from "#base/errors.ts";
 import { silentLogger } from "#base/logging/log.ts";
 import type { ControllerStore } from "#core/contracts/interfaces/controller-store.ts";
+import type { Standby } from "#core/contracts/interfaces/shared-store.ts";
 import type { Assignment } from "#core/contracts/protocol/assignment.ts";
 import type { Heartbeat, HeartbeatAnswer } from "#core/contracts/protocol/heartbeat.ts";
 import { FEATURE_LEVEL_MAX } from "#core/contracts/protocol/protocol.ts";
 import { Controller, type ControllerOptions } from "#core/controller/controller.ts";
+import { levelRecord } from "#core/controller/records.ts";
 import { ControllerView } from "#core/controller/service.ts";
 import { FIRST_EPOCH_MS } from "#core/entries/formats/epoch.ts";
 import { versionOf } from "#core/storage/formats/schema.ts";
@@ -32,8 +34,7 @@ class World {
   readonly clock = new VirtualClock();
   readonly workers: ScriptedWorker[] = [];
   readonly dead = new Set<string>();
-  /** Why the controller has given up, if it has. */
-  fatal: Error | undefined;
+  readonly standbys: Standby[] = [];
   store: ControllerStore;
   controller: Controller;
   readonly #options: ControllerOptions;
@@ -52,7 +53,7 @@ class World {
       random: createSeededRandom(1),
       store: this.store,
       logger: silentLogger,
-      onOldRelease: (error) => (this.fatal = error),
+      standbys: () => this.standbys,
     });
     controller.start();
     return controller;
@@ -427,9 +428,8 @@ describe("events", () => {
 
 describe("the feature level", () => {
   const NEW = { featureLevelMax: FEATURE_LEVEL_MAX };
-  const TOO_OLD = { featureLevelMax: 5 };
 
-  /** Three workers of release 0.8, with placed partitions. */
+  /** Three workers of the previous release, with placed partitions. */
   async function oldCluster(options: ConstructorParameters<typeof World>[0] = {}) {
     const world = new World(options);
     world.add("w1", "w2", "w3");
@@ -444,25 +444,25 @@ describe("the feature level", () => {
     const store = openControllerStore({ directory, nodeId: "controller" });
     const { world, w1, w2, w3, waitsFor } = await oldCluster({ store });
     await world.sendHeartbeat(w1, NEW);
-    expect(await world.sendHeartbeat(w2, NEW)).toMatchObject({ featureLevel: 6 });
+    expect(await world.sendHeartbeat(w2, NEW)).toMatchObject({ featureLevel: 7 });
     expect(waitsFor()).toEqual(["w3"]);
-    expect(await world.sendHeartbeat(w3, NEW)).toMatchObject({ featureLevel: 7 });
+    expect(await world.sendHeartbeat(w3, NEW)).toMatchObject({ featureLevel: 8 });
     world.restart();
-    expect(await world.sendHeartbeat(w1, NEW)).toMatchObject({ featureLevel: 7 });
+    expect(await world.sendHeartbeat(w1, NEW)).toMatchObject({ featureLevel: 8 });
     expect(await world.sendHeartbeat(w2)).toMatchObject({
       code: "upgrade_first",
       message: expect.stringContaining("upgrade w2"),
     });
-    expect(await world.sendHeartbeat(w2, { instance: "" })).toMatchObject({ featureLevel: 7 });
+    expect(await world.sendHeartbeat(w2, { instance: "" })).toMatchObject({ featureLevel: 8 });
     store.close();
     using file = new Database(join(directory, "kvnode.db"));
-    expect(versionOf(file)).toBe(9);
+    expect(versionOf(file)).toBe(10);
   });
 
   test("is the highest that all workers support, under a later controller too", async () => {
     const { world } = await oldCluster({ featureLevelMax: FEATURE_LEVEL_MAX + 2 });
     for (const worker of world.workers) await world.sendHeartbeat(worker, NEW);
-    expect(world.controller.state?.featureLevel).toBe(FEATURE_LEVEL_MAX);
+    expect(world.controller.featureLevel).toBe(FEATURE_LEVEL_MAX);
   });
 
   test("waits for workers that are stopping, or unheard since a restart", async () => {
@@ -471,7 +471,7 @@ describe("the feature level", () => {
     world.restart();
     await world.sendHeartbeat(w1, { ...NEW, stopping: true });
     await world.sendHeartbeat(w2, NEW);
-    expect([world.controller.state?.featureLevel, waitsFor()]).toEqual([6, ["w1", "w3"]]);
+    expect([world.controller.featureLevel, waitsFor()]).toEqual([7, ["w1", "w3"]]);
   });
 
   test("waits for a worker that is down only while it has replicas", async () => {
@@ -494,56 +494,44 @@ describe("the feature level", () => {
     expect(waitsFor()).toEqual(["w2", "w3", "w4"]);
   });
 
-  test("rises to 6 at once in a new cluster whose workers run release 0.8", async () => {
-    const world = new World({});
-    world.add("w1", "w2", "w3");
-    await world.live(5);
-    expect(world.controller.state?.featureLevel).toBe(6);
-  });
-
-  test("rises to 6 after one heartbeat timeout, and then rejects older workers", async () => {
-    const world = new World({});
-    // These are too few for a placement.
-    world.add("w1", "w2");
-    await world.live(5);
-    expect(world.controller.state?.featureLevel).toBe(0);
-    await world.live(2);
-    expect(world.controller.state?.featureLevel).toBe(6);
-    const answer = await world.sendHeartbeat(new ScriptedWorker("late"), TOO_OLD);
-    expect(answer).toMatchObject({ code: "upgrade_first" });
-    await world.live(10);
-    expect(world.fatal).toBeUndefined();
-  });
-
-  test.each([[[]], [["w1", "w2"]]])(
-    "is not stored beside a worker before 0.8, which ends the controller; others: %j",
-    async (others) => {
-      const world = new World({});
-      world.add(...others);
-      const answer = await world.sendHeartbeat(new ScriptedWorker("old"), TOO_OLD);
-      expect(answer).toMatchObject({ code: "controller_unavailable" });
-      await world.live(5);
-      await world.clock.advance(10_000);
-      expect(world.fatal?.message).toMatch(/^old \(.*to 0\.8 first, or stop all nodes/);
-      const stored = [...world.store.load()];
-      expect(stored.filter(({ kind, id }) => kind === "upgrade" || id === "old")).toEqual([]);
-    },
-  );
-
-  test("rises despite such a worker once another one runs this release", async () => {
-    const world = new World({});
-    const old = new ScriptedWorker("old");
-    await world.sendHeartbeat(old, TOO_OLD);
-    await world.sendHeartbeat(new ScriptedWorker("new"), NEW);
-    expect(await world.sendHeartbeat(old, TOO_OLD)).toMatchObject({ code: "upgrade_first" });
-    await world.clock.advance(10_000);
-    expect([world.fatal, world.controller.state?.featureLevel]).toEqual([undefined, 6]);
-  });
-
-  test("is not set in a new cluster before its workers are known", async () => {
+  test("is 7 in a new cluster before its workers are known, also after a restart", async () => {
     const world = new World({});
     const answer = await world.sendHeartbeat(new ScriptedWorker("w1"), NEW);
-    expect(answer).toMatchObject({ mapVersion: 0 });
-    expect(answer).not.toHaveProperty("upgraded");
+    expect(answer).toMatchObject({ mapVersion: 0, featureLevel: 7 });
+    world.restart();
+    expect(await world.sendHeartbeat(new ScriptedWorker("w2"))).toMatchObject({ featureLevel: 7 });
+  });
+
+  test("waits for a standby controller of the previous release", async () => {
+    const standby = { id: "c2", address: "http://c2", featureLevelMax: 7 };
+    const { world, w1, waitsFor } = await oldCluster();
+    world.standbys.push(standby);
+    for (const worker of world.workers) await world.sendHeartbeat(worker, NEW);
+    expect([world.controller.featureLevel, waitsFor()]).toEqual([7, ["c2"]]);
+    standby.featureLevelMax = 8;
+    expect(await world.sendHeartbeat(w1, NEW)).toMatchObject({ featureLevel: 8 });
+  });
+
+  test("rejects a worker up to release 0.8, and stores nothing for it", async () => {
+    const world = new World({});
+    const before = [...world.store.load()];
+    const answer = await world.sendHeartbeat(new ScriptedWorker("old"), { featureLevelMax: 6 });
+    expect(answer).toMatchObject({
+      code: "controller_unavailable",
+      message: expect.stringMatching(/^old runs a release before .* stop all nodes/),
+    });
+    expect([...world.store.load()]).toEqual(before);
+  });
+
+  test("of a cluster that stayed at 6 admits only upgraded workers, and then rises", async () => {
+    const { world, w1 } = await oldCluster();
+    world.store.commit([levelRecord(6)]);
+    world.restart();
+    expect(await world.sendHeartbeat(w1)).toMatchObject({
+      code: "controller_unavailable",
+      message: expect.stringMatching(/^w1 is at feature level 6.* stop all nodes/),
+    });
+    for (const worker of world.workers) await world.sendHeartbeat(worker, NEW);
+    expect(world.controller.featureLevel).toBe(8);
   });
 });

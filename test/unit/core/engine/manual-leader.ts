@@ -138,8 +138,6 @@ export class ManualLeader implements Proposer {
     return this.holdersOf(sequence) === 1;
   }
 
-  readonly releases = "current";
-
   dropFlushed(): boolean {
     return false;
   }

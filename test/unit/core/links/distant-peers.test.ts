@@ -62,7 +62,7 @@ test("an operator's election gives up on a voter that freezes during the handsha
 
 test("the probe of a new member waits for a distant node, but not for a silent one", async () => {
   const group = await startDistant();
-  const parts = { ...group, hello: group.leader.node.hello };
+  const parts = { ...group, hello: group.leader.node.hello, builds: group.leader.node.builds };
   expect((await group.outcome(probe(FOLLOWER, parts))).hello.node).toBe("follower1");
   group.stall(0);
   const probed = group.outcome(probe(FOLLOWER, parts), 2_600);

@@ -3,11 +3,13 @@ import { beforeEach, describe, expect, test } from "bun:test";
 import { type Logger, silentLogger } from "#base/logging/log.ts";
 import type { GroupMessage, HelloMessage, PeerMessage } from "#core/contracts/protocol/messages.ts";
 import { Builds } from "#core/links/builds.ts";
+import { FeatureLevel } from "#core/links/feature-level.ts";
 import { LinkPool } from "#core/links/link-pool.ts";
 import { answerToProbe, isProbe } from "#core/links/mtu-probe.ts";
 import type { Link, LinkEvents } from "#core/links/network.ts";
 import type { Member } from "#core/links/peer-link.ts";
 import { PeerLinks } from "#core/links/peer-links.ts";
+import { LinkRefusals } from "#core/links/refusals.ts";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 import { VirtualClock } from "#playground/simulation/virtual-clock.ts";
 import { helloOf } from "../../../support/data/hello.ts";
@@ -94,7 +96,9 @@ let complaints: unknown[];
 
 function poolOn(network: StallableNetwork, clock: VirtualClock): LinkPool {
   const logger: Logger = { ...silentLogger, error: (...line) => complaints.push(line) };
-  const greeting = { hello: HELLO, builds: new Builds(), silenceMs: 3_000 };
+  const level = new FeatureLevel({ stored: 0, max: HELLO.featureLevelMax, store() {} });
+  const builds = new Builds({ level, refusals: new LinkRefusals(clock), logger });
+  const greeting = { hello: HELLO, builds, silenceMs: 3_000 };
   return new LinkPool({ ...greeting, network, clock, random: createSeededRandom(1), logger });
 }
 

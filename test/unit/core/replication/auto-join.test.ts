@@ -1,6 +1,5 @@
 /** Nodes with AUTO_JOIN are added without an operator. */
 import { describe, expect, test } from "bun:test";
-import { EPOCHS_KEPT } from "#core/contracts/protocol/group-record.ts";
 import type { Member } from "../../../support/in-process/memory-cluster.ts";
 import { type DurableGroup, startDurable } from "./durable-group.ts";
 
@@ -56,14 +55,13 @@ describe("nodes with AUTO_JOIN", () => {
     const world = await startDurable(3, AUTO);
     const old = world.group.follower(1);
     await world.group.remove("follower2");
-    await world.elect(EPOCHS_KEPT + 1);
     world.restart(old);
-    Object.assign(old.node.hello, { protocolRevision: 1 });
+    Object.assign(old.node.hello, { hasDisk: false });
     world.startNew("n4");
     await expectToStayOut(world, old);
     expect(world.group.roles()).toEndWith("n4:voter");
     const reasons = world.log.reasons("warn", "member.refused");
-    expect(reasons).toEqual([expect.stringContaining("restart it with an empty DATA_DIR")]);
+    expect(reasons).toEqual([expect.stringContaining("restart it first")]);
   });
 });
 

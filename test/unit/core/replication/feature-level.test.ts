@@ -2,7 +2,7 @@
 
 import { describe, expect, test } from "bun:test";
 import { type Logger, silentLogger } from "#base/logging/log.ts";
-import { LEVEL_GROUP, levelChange, type Storage } from "#core/contracts/interfaces/storage.ts";
+import { levelChange } from "#core/contracts/interfaces/storage.ts";
 import { FEATURE_LEVEL_MAX, FEATURE_LEVEL_MIN } from "#core/contracts/protocol/protocol.ts";
 import { type KeptStorages, keptStorages } from "../../../support/in-process/kept-storages.ts";
 import {
@@ -19,12 +19,14 @@ const newStorages = keptStorages();
 
 const [NOW, NEXT] = [FEATURE_LEVEL_MIN, FEATURE_LEVEL_MAX];
 /** The highest level of each release. */
-const RELEASES = { "too old": NOW - 1, old: NOW, new: NEXT };
+const RELEASES = { old: NOW, new: NEXT };
 
 /** A group of three on disk, whose nodes can support the levels of different releases. */
 class Mixed extends MemoryCluster {
   /** The addresses at which messages with the level are lost. */
   readonly deaf = new Set<string>();
+  /** Replaces the level in those messages. */
+  sentLevel: number | undefined;
   readonly lines: string[];
   readonly disks: KeptStorages;
 
@@ -40,7 +42,11 @@ class Mixed extends MemoryCluster {
     this.network.connect = (to, events) => {
       const link = connect(to, events);
       const send = link.send.bind(link);
-      link.send = (message) => (message.type === "level" && this.deaf.has(to) ? 0 : send(message));
+      link.send = (message) => {
+        if (message.type !== "level") return send(message);
+        const featureLevel = this.sentLevel ?? message.featureLevel;
+        return this.deaf.has(to) ? 0 : send({ ...message, featureLevel });
+      };
       return link;
     };
   }
@@ -52,6 +58,19 @@ class Mixed extends MemoryCluster {
   restart(member: Member, release: keyof typeof RELEASES): void {
     if (member.running) member.stop();
     member.start({ featureLevelMax: RELEASES[release] });
+  }
+
+  /** Stops a member, and gives it the directory of a group that never reached level 7. */
+  lowerToLevel6(member: Member): void {
+    member.stop();
+    const storage = this.disks.create(member.settings.nodeId);
+    Array.from(storage.load());
+    storage.commit([levelChange(6)]);
+    storage.close();
+  }
+
+  get rejections(): string[] {
+    return this.lines.filter((line) => line.startsWith("peer.outdated"));
   }
 
   get levels(): number[] {
@@ -76,50 +95,103 @@ test("a new group gets the level without using a sequence number, and logs it on
   expect(group.lines.filter((line) => line.startsWith("upgrade.complete"))).toHaveLength(3);
 });
 
-test.each([1, 2, 3, 4])("a stored level of %d becomes 5 with the first commit", async (level) => {
-  const group = new Mixed();
-  const { nodeId } = group.leader.settings;
-  const useDisk = <T>(use: (storage: Storage) => T): T => {
-    const storage = group.disks.create(nodeId);
-    const result = use(storage);
-    storage.close();
-    return result;
-  };
-  useDisk((storage) => [[...storage.load()], storage.commit([levelChange(level)])]);
-  group.leader.start();
-  group.follower(0).start();
-  await group.clock.advance(5_000);
-  await group.outcome(group.write("key", "1"));
-  group.leader.stop();
-  const stored = useDisk((storage) => [...storage.load()]);
-  expect(stored.find((each) => each.group === LEVEL_GROUP)?.record.featureLevel).toBe(NOW);
+describe("a release before 1.0.0-rc.2", () => {
+  const ADVICE = /runs a release before 1\.0\.0-rc\.2, .* stop all nodes, .* take a backup first/;
+  const makeOld = ({ node }: Member) => Object.assign(node.hello, { protocolRevision: 1 });
+
+  test("is rejected as a follower, which is logged once and shown in the status", async () => {
+    const group = new Mixed();
+    for (const member of group.members) group.restart(member, "old");
+    await group.clock.advance(5_000);
+    group.restart(group.follower(1), "old");
+    makeOld(group.follower(1));
+    await group.clock.advance(20_000);
+    expect([group.synced, group.rejections]).toEqual([1, [expect.stringMatching(ADVICE)]]);
+    const { refusals } = group.leader.service.status();
+    expect(refusals).toEqual({
+      [group.follower(1).settings.address]: expect.stringMatching(ADVICE),
+    });
+  });
+
+  test("is rejected as a leader, and the follower says why it is not ready", async () => {
+    const group = new Mixed();
+    for (const member of group.members) member.start();
+    makeOld(group.leader);
+    await group.clock.advance(20_000);
+    expect(group.follower(0).service.readiness()).toMatchObject({
+      reason: expect.stringMatching(ADVICE),
+    });
+    expect([group.leader.node.group.role, group.rejections.length]).toEqual(["candidate", 2]);
+  });
+
+  test("keeps empty nodes from creating a second group beside it", async () => {
+    const group = new Mixed();
+    for (const member of group.members) member.start();
+    makeOld(group.follower(1));
+    await group.clock.advance(20_000);
+    expect(group.leader.node.group.role).toBe("candidate");
+    expect(group.leader.service.readiness()).toMatchObject({
+      reason: expect.stringMatching(ADVICE),
+    });
+  });
 });
 
-test("a node before 0.8 is rejected even while the upgrade is incomplete", async () => {
-  const group = new Mixed();
-  group.leader.start();
-  group.restart(group.follower(0), "old");
-  group.restart(group.follower(1), "too old");
-  await group.clock.advance(10_000);
-  expect([group.synced, group.leader.node.featureLevel]).toEqual([1, NOW]);
-  expect(group.lines).toContainEqual(expect.stringContaining("follower2 runs an older kvnode"));
+describe("a group at level 6", () => {
+  const ADVICE = /is at feature level 6, .* stop all nodes/;
+
+  async function stoppedGroup() {
+    const group = new Mixed();
+    for (const member of group.members) group.restart(member, "old");
+    await group.clock.advance(5_000);
+    await group.outcome(group.write("key", "1"));
+    for (const member of group.members) group.lowerToLevel6(member);
+    return group;
+  }
+
+  test("is not raised by an upgraded node, and works once all are upgraded", async () => {
+    const group = await stoppedGroup();
+    for (const member of group.members)
+      group.restart(member, member === group.leader ? "new" : "old");
+    await group.clock.advance(20_000);
+    expect(group.leader.node.group.role).toBe("candidate");
+    expect(group.members.map(({ node }) => node.builds.level.known)).toEqual([6, 6, 6]);
+    expect(group.rejections).toEqual([
+      expect.stringMatching(ADVICE),
+      expect.stringMatching(ADVICE),
+    ]);
+    for (const member of group.members) group.restart(member, "new");
+    await group.untilMarked();
+    expect(group.leader.node.group.replica.get("key")).toBeDefined();
+  });
+
+  test("is rejected by a follower whose leader says that it stays there", async () => {
+    const group = new Mixed();
+    group.sentLevel = 6;
+    for (const member of group.members) member.start();
+    await group.clock.advance(20_000);
+    expect(group.followers.map(({ node }) => node.group.empty)).toEqual([true, true]);
+    expect(group.rejections).toEqual([
+      expect.stringMatching(ADVICE),
+      expect.stringMatching(ADVICE),
+    ]);
+  });
+
+  test("does not include a member that only missed the rise to 7", async () => {
+    const group = new Mixed();
+    for (const member of group.members) group.restart(member, "old");
+    await group.clock.advance(5_000);
+    group.lowerToLevel6(group.follower(0));
+    group.restart(group.follower(0), "old");
+    group.restart(group.leader, "new");
+    await group.clock.advance(5_000);
+    expect([group.synced, group.rejections]).toEqual([2, []]);
+    expect(group.follower(0).node.builds.level.known).toBe(NOW);
+  });
 });
 
 test("a group of one gets it at once", async () => {
   const group = await startMemoryCluster({ followers: 0, writeQuorum: 0 });
   expect(group.leader.node.featureLevel).toBe(NEXT);
-});
-
-test("a follower that never meets the old member learns that it need not wait", async () => {
-  const group = new Mixed();
-  const isPending = () => group.follower(0).node.builds.isLevelPending(group.clock);
-  group.leader.start();
-  group.follower(0).start();
-  await group.clock.advance(10_000);
-  expect(isPending()).toBe(true);
-  group.restart(group.follower(1), "old");
-  await group.clock.advance(5_000);
-  expect([isPending(), group.follower(0).node.featureLevel]).toEqual([false, NOW]);
 });
 
 test("a member that has never started holds it back", async () => {
@@ -169,9 +241,8 @@ test("afterward an old follower is rejected, and gets it back when it is upgrade
   group.restart(follower, "old");
   await group.clock.advance(20_000);
   expect(follower.node.group.empty).toBe(true);
-  const rejections = group.lines.filter((line) => line.startsWith("follower.rejected"));
-  expect(rejections).toEqual([
-    expect.stringMatching(/follower1 runs an older .* upgrade follower1/),
+  expect(group.rejections).toEqual([
+    expect.stringMatching(/follower1 runs an earlier .* upgrade follower1/),
   ]);
   group.restart(follower, "new");
   await group.untilMarked();
@@ -185,7 +256,9 @@ test("afterward an old leader or candidate gets no vote, and is told why", async
   group.restart(group.leader, "old");
   await group.clock.advance(20_000);
   expect(group.leader.node.group.role).toBe("candidate");
-  expect(group.lines).toContainEqual(expect.stringMatching(/refused: leader runs an older kvnode/));
+  expect(group.lines).toContainEqual(
+    expect.stringMatching(/refused: leader runs an earlier release/),
+  );
   expect(group.lines).toContainEqual(expect.stringMatching(/^peer.outdated/));
 });
 
@@ -203,7 +276,7 @@ test("workers get it from their controller, and keep it without one", async () =
   }
 });
 
-describe("a rolling upgrade from release 0.8", () => {
+describe("a rolling upgrade from the previous release", () => {
   function restart(member: Member, featureLevelMax: number): void {
     if (member.running) member.stop();
     member.start({ featureLevelMax });
@@ -258,7 +331,9 @@ describe("a rolling upgrade from release 0.8", () => {
     restart(follower, NOW);
     await group.clock.advance(10_000);
     expect([follower.node.group.empty, follower.node.featureLevel]).toEqual([true, NOW]);
-    expect(group.lines).toContainEqual(expect.stringContaining("follower1 runs an older kvnode"));
+    expect(group.lines).toContainEqual(
+      expect.stringContaining("follower1 runs an earlier release"),
+    );
   });
 
   test("reaches a candidate that missed it before it leads", async () => {
@@ -300,6 +375,6 @@ describe("a rolling upgrade from release 0.8", () => {
     await upgrade(last);
     expect(levels()).toEqual([NEXT, NEXT, NEXT]);
     await upgrade("controller");
-    expect(cluster.controller.state?.featureLevel).toBe(NEXT);
+    expect(cluster.controller.featureLevel).toBe(NEXT);
   });
 });

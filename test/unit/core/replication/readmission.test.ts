@@ -268,17 +268,10 @@ describe("a node keeps its data", () => {
     return message;
   }
 
-  test("if it runs 1.0.0-rc.1, and too many elections have passed for that release", async () => {
+  test("if its release is too old", async () => {
     const world = await afterRemoval();
-    await world.elect(EPOCHS_KEPT + 1);
     Object.assign(world.old.node.hello, { protocolRevision: 1 });
-    expect(await refusalOf(world, world.old)).toMatch(/upgrade it\. If it still .*--stale/);
-  });
-
-  test("if its release can't drop it", async () => {
-    const world = await afterRemoval();
-    Object.assign(world.old.node.hello, { protocolRevision: undefined });
-    expect(await refusalOf(world, world.old)).toContain("upgrade it");
+    expect(await refusalOf(world, world.old)).toContain("runs a release before 1.0.0-rc.2");
   });
 
   test("if it is added under another name than its address", async () => {

@@ -20,8 +20,6 @@ const endOfTurn = () => new Promise((resolve) => setImmediate(resolve));
 function alone(pendingBytes = 64 * MIB, isJoining = false) {
   const peers: Peers = {
     isJoining,
-    isLevelPending: false,
-    featureLevel: 6,
     count: 0,
     isolation: undefined,
     broadcast() {},

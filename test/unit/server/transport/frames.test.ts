@@ -75,19 +75,28 @@ describe("hello", () => {
   }
 
   test.each([
-    ["1f~L6~4~2", {}],
-    ["calls~1f~B123~D~L6~4~2", { purpose: "calls", build: "123", hasDisk: true }],
-    ["topics~1f~B123~L6~4~2", { purpose: "topics", build: "123" }],
-    ["checking~1f~D~L6~4~2", { isChecking: true, hasDisk: true }],
-    ["1f~D~J~L6~4~2", { asksToJoin: true, hasDisk: true }],
-  ] as const)("has the bytes of release 0.8: %s", (marked, facts) => {
-    const hello = helloOf("n", { instance: "1f", featureLevelMax: 6, ...facts });
+    ["1f~R2~L7~4~2", {}],
+    [
+      "calls~1f~B123~Cab~D~R2~L7~4~2",
+      { purpose: "calls", build: "123", clusterId: "ab", hasDisk: true },
+    ],
+    ["topics~1f~B123~R2~L7~4~2", { purpose: "topics", build: "123" }],
+    ["1f~D~J~R2~L7~4~2", { asksToJoin: true, hasDisk: true }],
+  ] as const)("has the bytes of release 1.0.0-rc.2: %s", (marked, facts) => {
+    const hello = helloOf("n", { instance: "1f", featureLevelMax: 7, ...facts });
     expect(encode(hello)).toEqual(releasedFrame(marked));
     expect(decodeFrame(releasedFrame(marked))).toEqual(hello);
   });
 
-  test.each(["1f", "1f~2", "1f~4~2"])("has level 0 if it is from before 0.4: %s", (marked) => {
-    const hello = helloOf("n", { instance: "1f", featureLevelMax: 0 });
+  test.each([
+    ["1f", 0, 0],
+    ["1f~2", 0, 0],
+    ["1f~4~2", 0, 0],
+    ["1f~L6~4~2", 6, 0],
+    ["1f~R1~L7~4~2", 7, 1],
+    ["checking~1f~R2~L7~4~2", 7, 2],
+  ])("shows the release that sent %s", (marked, featureLevelMax, protocolRevision) => {
+    const hello = helloOf("n", { instance: "1f", featureLevelMax, protocolRevision });
     expect(decodeFrame(releasedFrame(marked))).toEqual(hello);
   });
 
