@@ -41,12 +41,10 @@ export function summaryOf({ epoch, followers }: Pick<Holders, "epoch" | "followe
 
 /**
  * Whether a replica with this ancestry may lack a write that was acknowledged in an earlier epoch.
- * `write.sequence` is infinite if the write is only known to be from `write.epoch` or later.
  */
 export function mayHaveLost({ history, forcedEpoch }: Ancestry, write: Version): boolean {
   const since = history.filter(({ epoch }) => epoch >= write.epoch);
   const isForgotten = since.length === EPOCHS_KEPT;
   if (since[0]?.epoch !== write.epoch) return !isForgotten || forcedEpoch > write.epoch;
-  if (!Number.isFinite(write.sequence)) return forcedEpoch > write.epoch;
   return since.some(({ last }) => last < write.sequence);
 }

@@ -10,10 +10,7 @@ const TRUSTED_MS = 10;
 
 /** The writes to one partition. */
 export class Written {
-  /**
-   * The version of the last write of each epoch, oldest first. An infinite sequence number marks a
-   * write whose exact version is unknown: it was made in that epoch or later.
-   */
+  /** The version of the last write of each epoch, oldest first. */
   readonly versions: Version[] = [];
   /**
    * Whether the client may have made later writes whose versions are unknown. To include those
@@ -35,7 +32,7 @@ export class Written {
     // A leader remembers only the last EPOCHS_KEPT epochs. Of the writes from before those epochs,
     // only the oldest needs to be kept.
     if (versions.length > EPOCHS_KEPT + 2) versions.splice(1, 1);
-    this.isOpen = !Number.isFinite(version.sequence);
+    this.isOpen = false;
     this.holders = versions.length === 1 ? holders : 0;
   }
 }
