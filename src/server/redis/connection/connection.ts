@@ -101,10 +101,11 @@ export class Connection {
     this.#turn = turn;
     this.#outbox = new Outbox(this);
     this.#done = done;
-    this.#parser = new Parser(
-      (bytes, args) => refuseSize(this.client, bytes, args),
-      (bytes) => this.#throttle.hasRoom(bytes),
-    );
+    this.#parser = new Parser({
+      refuseSize: (bytes, args) => refuseSize(this.client, bytes, args),
+      hasRoom: (bytes) => this.#throttle.hasRoom(bytes),
+      counts: server.counts,
+    });
     this.origin = new ConnectionOrigin(server.clock, {
       hasEnded: () => this.client.ended,
       isPaused: () => this.#throttle.isPaused,

@@ -21,7 +21,7 @@ export class Overflow {
 
   /** Skips one command, or sends some refusals. Returns false if it must wait for the socket. */
   step(parser: Parser, outbox: Output): boolean {
-    const command = this.#isUnreadable ? undefined : parser.take();
+    const command = this.#isUnreadable ? undefined : parser.drop();
     if (command !== undefined) {
       this.#isUnreadable = command instanceof ProtocolError;
       this.#unsentRefusals += 1;

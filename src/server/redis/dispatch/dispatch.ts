@@ -35,7 +35,6 @@ export function dispatch(
   following: Parser,
   resume: () => void,
 ): Reply | Promise<Reply> | Part | undefined {
-  client.server.counts.commands += 1;
   let command: NamedCommand;
   client.command = undefined;
   client.started = false;
@@ -56,7 +55,7 @@ export function dispatch(
     if (client.tracker !== undefined) track(client.tracker, [{ command, args }], client);
     switch (command.kind) {
       case "plan": {
-        if (command.local && waitsForBarrier(client, resume)) return undefined;
+        if (command.local && client.reads.waits(resume)) return undefined;
         const quick = command.fastPath?.(args, client, following);
         if (quick !== undefined) return quick;
         const plan = command.plan(args, client);
@@ -71,7 +70,7 @@ export function dispatch(
           if (client.server.peers.isJoining) return awaitJoining(args, client, following);
           return block(command, args, timeoutMs, client);
         }
-        if (command.local && waitsForBarrier(client, resume)) return undefined;
+        if (command.local && client.reads.waits(resume)) return undefined;
         const call = callOf(command, args, client);
         const view = command.local ? client.keyspace.viewHere(call.keys) : undefined;
         if (view !== undefined) return command.evaluate(args, client, view);
@@ -118,18 +117,10 @@ function needsRoom(command: Command, args: Args, { room }: Client): boolean {
 function dispatchWithRoom(args: Args, client: Client, following: Parser): Promise<Reply> {
   client.started = false;
   const again = () => {
-    client.server.counts.commands -= 1;
     following.putBack(args);
     return "";
   };
   return client.room.grow().then(again, errorReply);
-}
-
-function waitsForBarrier(client: Client, resume: () => void): boolean {
-  const waits = client.reads.waits(resume);
-  // The command is counted when it is dispatched again.
-  if (waits) client.server.counts.commands -= 1;
-  return waits;
 }
 
 function refuse(args: Args | Error, client: Client, error: unknown): Reply {

@@ -33,7 +33,7 @@ export async function hold(
   client: Client,
   refuse: (error: ReplyError) => Reply = errorReply,
 ): Promise<Reply> {
-  const { clock, counts, peers, requestTimeoutMs } = client.server;
+  const { clock, peers, requestTimeoutMs } = client.server;
   const { command } = client;
   const subscribes = command?.kind === "node" && command.subscription !== undefined;
   const timeoutMs = subscribes ? Number.POSITIVE_INFINITY : requestTimeoutMs;
@@ -48,7 +48,6 @@ export async function hold(
     if (error === AWAITS_LOAD) return refuse(AWAITS_LOAD);
     return refuse(new ReplyError(`${LOADING}. ${peers.requiredAction ?? JOINING.message}`));
   }
-  counts.commands -= 1;
   following.putBack(args);
   return "";
 }

@@ -115,7 +115,6 @@ export class Pipeline implements Part {
   close(): boolean {
     const savesRounds = this.#rounds > 1;
     this.#putBack(savesRounds ? this.#added : 1);
-    this.#client.server.counts.commands += this.#commands.length - 1;
     const { tracker } = this.#client;
     if (savesRounds && tracker !== undefined) {
       const commands = this.#commands.map((args) => ({ command: commandOf(args), args }));
@@ -136,7 +135,6 @@ export class Pipeline implements Part {
     const divides = this.#scripts === 0 ? exceedsLimit(error) : isTouchesTooMuch(error);
     const partsMax = divides ? Math.ceil(this.#parts.length / DIVISOR) : 0;
     for (const args of this.#commands) partsMaxFrom.set(args, partsMax);
-    this.#client.server.counts.commands -= this.#commands.length;
     this.#putBack(0);
     return "";
   }

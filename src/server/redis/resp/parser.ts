@@ -22,7 +22,18 @@ export class ProtocolError extends ReplyError {
  * Returns an error if a command with this many arguments, and this many bytes in them so far, is
  * rejected. The rest of the command is then skipped.
  */
-export type RefuseSize = (bytes: number, args: number) => Error | undefined;
+type RefuseSize = (bytes: number, args: number) => Error | undefined;
+
+interface ParserOptions {
+  readonly refuseSize: RefuseSize;
+  /**
+   * The parser continues with a large command only while this returns true, because parsed
+   * arguments take more memory than the raw input.
+   */
+  readonly hasRoom: (expectedBytes: number) => boolean;
+  /** Counts the commands that were taken and not put back, so that each counts once. */
+  readonly counts: { commands: number };
+}
 
 const LINE_BYTES_MAX = 64 * 1024;
 const ARGS_MAX = 2 ** 31 - 1;
@@ -43,7 +54,8 @@ export class Parser {
   /** The total size of all input so far. */
   receivedBytes = 0;
   readonly #refuseSize: RefuseSize;
-  readonly #hasRoom: (expectedBytes: number) => boolean;
+  readonly #hasRoom: ParserOptions["hasRoom"];
+  readonly #counts: ParserOptions["counts"];
   #text = "";
   #at = 0;
   /** Input received after `#text`. */
@@ -58,13 +70,10 @@ export class Parser {
   /** The commands that were put back and come after `#next`, the last one first. */
   readonly #returned: (Args | Error)[] = [];
 
-  /**
-   * The parser continues with a large command only while `hasRoom` returns true, because parsed
-   * arguments take more memory than the raw input.
-   */
-  constructor(refuseSize: RefuseSize, hasRoom = (_expectedBytes: number) => true) {
+  constructor({ refuseSize, hasRoom, counts }: ParserOptions) {
     this.#refuseSize = refuseSize;
     this.#hasRoom = hasRoom;
+    this.#counts = counts;
   }
 
   /** The approximate number of buffered bytes. */
@@ -116,8 +125,15 @@ export class Parser {
     return this.#next;
   }
 
-  /** Like `peek`, but consumes the command. */
+  /** Like `peek`, but consumes and counts the command. */
   take(): Args | Error | undefined {
+    const next = this.drop();
+    if (next !== undefined) this.#counts.commands += 1;
+    return next;
+  }
+
+  /** Like `take`, for a command that will not be dispatched, and so does not count. */
+  drop(): Args | Error | undefined {
     const next = this.peek();
     this.#next = undefined;
     return next;
@@ -127,6 +143,7 @@ export class Parser {
   putBack(command: Args | Error): void {
     if (this.#next !== undefined) this.#returned.push(this.#next);
     this.#next = command;
+    this.#counts.commands -= 1;
   }
 
   /** The fast path, for a small command of up to nine nonempty arguments that has arrived whole. */

@@ -14,6 +14,7 @@ const NO_CALLS = { calls: 0, ms: 0, rejected: 0, failed: 0 };
 export class Counts {
   connections = 0;
   refused = 0;
+  /** Counted by the parsers of the connections. */
   commands = 0;
   /** Key lookups by read commands and over HTTP that found a value (`hits`) or none (`misses`). */
   hits = 0;

@@ -12,9 +12,10 @@ const TIMEOUT_MS = 1_000;
 function holdCommand() {
   const { clock } = new VirtualWorld(10_000);
   const peers = { isJoining: true };
-  const server = { peers, clock, counts: { commands: 1 }, requestTimeoutMs: TIMEOUT_MS };
+  const server = { peers, clock, requestTimeoutMs: TIMEOUT_MS };
   const client = { server } as unknown as Client;
-  const following = new Parser(() => undefined);
+  const counts = { commands: 1 };
+  const following = new Parser({ refuseSize: () => undefined, hasRoom: () => true, counts });
   const reply = hold({ args: ["PUBLISH"], error: JOINING, following }, client);
   return { clock, peers, client, following, reply };
 }

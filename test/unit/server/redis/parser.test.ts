@@ -1,6 +1,6 @@
 import { expect, test } from "bun:test";
 import fc from "fast-check";
-import { Parser, ProtocolError } from "#server/redis/resp/parser.ts";
+import { type Args, Parser, ProtocolError } from "#server/redis/resp/parser.ts";
 import { encode } from "../../../redis/wire.ts";
 
 const LARGE = "x".repeat(20_000);
@@ -9,8 +9,12 @@ const cuts = fc.array(fc.tuple(fc.oneof(fc.nat(5), fc.nat(40), fc.nat(9_000)), f
   size: "medium",
 });
 
+function createParser(counts = { commands: 0 }): Parser {
+  return new Parser({ refuseSize: () => new Error("too large"), hasRoom: () => true, counts });
+}
+
 function parse(text: string, steps: readonly (readonly [number, number])[]): unknown[] {
-  const parser = new Parser(() => new Error("too large"));
+  const parser = createParser();
   const read = [];
   let rest = text;
   for (const [bytes, commands] of [...steps, [text.length, text.length] as const]) {
@@ -50,4 +54,15 @@ test("invalid input gives the same result byte by byte as in one chunk", () => {
 
 test("an unterminated line is not buffered forever", () => {
   expect(parse(LARGE.repeat(4), [])).toEqual(["ERR Protocol error: too big inline request"]);
+});
+
+test("a command counts once however often it is put back, and a dropped one never", () => {
+  const counts = { commands: 0 };
+  const parser = createParser(counts);
+  parser.push("PING\r\nECHO a\r\nQUIT\r\n");
+  const taken = [parser.take(), parser.take()] as Args[];
+  for (const args of taken.toReversed()) parser.putBack(args);
+  expect([parser.peek(), counts.commands]).toEqual([["PING"], 0]);
+  expect([parser.take(), parser.take()]).toEqual(taken);
+  expect([parser.drop(), parser.take(), counts.commands]).toEqual([["QUIT"], undefined, 2]);
 });

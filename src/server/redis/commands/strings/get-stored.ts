@@ -36,7 +36,6 @@ export function getStored(args: Args, client: Client, following: Parser): Reply 
     next = nextGet(args, client, following);
   }
   counts.hits += count;
-  counts.commands += count - 1;
   counts.addCalls("GET", count - 1, 0);
   const reply = Buffer.allocUnsafe(end);
   scratch.copy(reply, 0, 0, end);
