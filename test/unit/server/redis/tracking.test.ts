@@ -71,8 +71,12 @@ test.each<[string, (parts: Parts) => void]>([
   expect(parts.flushesIn(5_000)).toBe(10);
 });
 
-test("a client's delete of a flushed key is reported, but not the sweep's", () => {
+test.each([
+  ["a group reports a client's delete of a flushed key, but not the sweep's", undefined, ["lock"]],
+  ["a partition reports every delete of a flushed key", 0, ["swept", "lock"]],
+])("%s", (_, partition, reported) => {
   const { leader } = setUp();
+  Object.assign(leader, { partition });
   const marks = FlushMarks.format([""], undefined);
   leader.replica.apply({ key: "swept", value: "1", epoch: 1, sequence: 1 });
   leader.replica.apply({ key: "lock", value: "1", epoch: 1, sequence: 2 });
@@ -87,7 +91,7 @@ test("a client's delete of a flushed key is reported, but not the sweep's", () =
   // This is all that remains of a batch with SET, another client's GET, and DEL.
   changes.wrote([{ key: "lock", value: undefined }], {}, leader);
   clock.advanceNow(1);
-  expect(items).toEqual(["c0 lock"]);
+  expect(items).toEqual(reported.map((key) => `c0 ${key}`));
 });
 
 test("after the last client has left, no write is observed and no message is sent", () => {
