@@ -128,7 +128,6 @@ export const LISTED = {
     "redis/large-flushes.test.ts",
     "redis/saturation.test.ts",
     "upgrade/mixed-directories.test.ts",
-    "upgrade/returning.test.ts",
   ],
 };
 
@@ -213,12 +212,10 @@ export const EXTENDED = [
   "test/upgrade/changed-files.test.ts",
   "test/upgrade/clocks.test.ts",
   "test/upgrade/first-start.test.ts",
-  "test/upgrade/flushes.test.ts",
   "test/upgrade/older-nodes.test.ts",
   "test/upgrade/only-copy.test.ts",
   "test/upgrade/redis-server.test.ts",
   "test/upgrade/rolling.test.ts",
-  "test/upgrade/scans.test.ts",
   "test/upgrade/stored-data.test.ts",
   "test/upgrade/way-back.test.ts",
 ];

@@ -8,7 +8,7 @@ import { call } from "../support/http/call.ts";
 import { logged } from "../support/processes/guarded-nodes.ts";
 import { FAST_ROOT, temporaryDirectories } from "../support/runner/temporary-directory.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
-import { commandOf, OLDEST_PEER, useReleases } from "../upgrade/releases.ts";
+import { commandOf, PREVIOUS, useReleases } from "../upgrade/releases.ts";
 import { ControlPlane, HAS_KUBERNETES } from "./control-plane.ts";
 import { Kubelet } from "./kubelet.ts";
 import { whileCounting } from "./while-counting.ts";
@@ -19,7 +19,7 @@ const [[CREATE_SECRET = ""] = [], DEPLOY = []] = commandsUnder("Deploy");
 const ADDRESSES = [0, 1, 2].map((number) => `kvnode-${number}.kvnode-nodes:5000`);
 const newDirectory = temporaryDirectories(FAST_ROOT);
 
-describe.skipIf(!HAS_KUBERNETES || !useReleases([OLDEST_PEER]))("an installation", () => {
+describe.skipIf(!HAS_KUBERNETES || !useReleases([PREVIOUS]))("an installation", () => {
   let plane: ControlPlane;
   let kubelet: Kubelet;
   const urls = () => ADDRESSES.map((address) => kubelet.translate(`http://${address}`));
@@ -29,7 +29,7 @@ describe.skipIf(!HAS_KUBERNETES || !useReleases([OLDEST_PEER]))("an installation
     await plane.start();
     for (const name of ["a", "b", "c"]) await plane.addMachine(name);
     for (const name of ["a", "b", "c", "d"]) await plane.addVolume(name);
-    const images = { "kvnode:previous": commandOf(OLDEST_PEER) };
+    const images = { "kvnode:previous": commandOf(PREVIOUS) };
     kubelet = new Kubelet(plane, newDirectory(), { images });
   });
   afterEach(async () => {
@@ -66,8 +66,8 @@ describe.skipIf(!HAS_KUBERNETES || !useReleases([OLDEST_PEER]))("an installation
     await expectStrangerRefused({ hasSecret: true });
   });
 
-  test("of 0.8 upgrades pod by pod, and can then be protected too", async () => {
-    const released = await Bun.$`git show ${RELEASES[OLDEST_PEER]}:${FILE}`.text();
+  test("of the last release upgrades pod by pod, and can then be protected too", async () => {
+    const released = await Bun.$`git show ${RELEASES[PREVIOUS]}:${FILE}`.text();
     await plane.kubectl(["apply", "-f", "-"], released.replace("image: kvnode", "$&:previous"));
     await kubelet.run(["deploy/kubernetes/rollout.sh"]);
     await whileCounting(urls(), async () => {

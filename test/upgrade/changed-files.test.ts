@@ -1,4 +1,4 @@
-/** Files that are changed beside real processes, and the way back from what that leaves. */
+/** Files that are changed beside real processes, and the upgrade of what that leaves. */
 import { describe, expect, test } from "bun:test";
 import { cpSync } from "node:fs";
 import { hasPrivateVolumes, PrivateVolume } from "../support/faults/private-volume.ts";
@@ -11,11 +11,10 @@ import {
   visit,
 } from "../support/processes/beside-files.ts";
 import { freePort, HOST } from "../support/processes/free-port.ts";
-import { KVNODE_COMMAND } from "../support/processes/kvnode-process.ts";
 import { hasReference, REFERENCES } from "../support/processes/references.ts";
 import { FAST_ROOT, temporaryDirectories } from "../support/runner/temporary-directory.ts";
 import { byTier, LONG_SUITE } from "../support/runner/tier.ts";
-import { commandOf, SAME_LEVEL, useReleases } from "./releases.ts";
+import { commandOf, PREVIOUS, type Release, useReleases } from "./releases.ts";
 
 const newDirectory = temporaryDirectories(FAST_ROOT);
 const APPEND_ONLY = ["--appendonly", "yes"];
@@ -32,18 +31,20 @@ const REMOVALS = byTier({
   ]),
 });
 
-describe.if(useReleases(SAME_LEVEL)).each(SAME_LEVEL)("release %s starts unattended", (version) => {
+const WRITERS = byTier<Release[]>({ all: ["this build"], long: ["this build", PREVIOUS] });
+
+describe.if(useReleases([PREVIOUS])).each(WRITERS)("a directory of %s opens", (writer) => {
   test.each(REMOVALS)("after %s with %j, %j and a kill", async (command, flags, later) => {
     const directory = newDirectory();
-    await using node = await start(directory, flags);
+    await using node = await start(directory, flags, { command: commandOf(writer) });
     for (const each of ["SET a 1", "SAVE", ...later]) await node.ask(each);
     runShell(command, directory);
     // The node records and logs the removal of each format separately.
     const formats = ["dump.rdb", "appendonlydir"].filter((name) => command.includes(name));
     await node.until(() => node.stdout().match(/redis\.files_removed/g)?.length === formats.length);
     await node.stop("SIGKILL");
-    const [old, keys] = [{ flags, command: commandOf(version) }, [1 + later.length]];
-    expect(await visit(directory, ["DBSIZE"], old)).toEqual(keys);
+    const keys = [1 + later.length];
+    expect(await visit(directory, ["DBSIZE"], { flags })).toEqual(keys);
     if (!LONG_SUITE) return;
     // Its stop has written the files again.
     runShell("rm -r kvnode-data", directory);
@@ -52,7 +53,7 @@ describe.if(useReleases(SAME_LEVEL)).each(SAME_LEVEL)("release %s starts unatten
 
   test.if(hasPrivateVolumes())("after a file was moved away on a full volume", async () => {
     using volume = await PrivateVolume.mount({ bytes: 64 * 1024 ** 2 });
-    await using node = await start(volume.path, [], { command: volume.enter(KVNODE_COMMAND) });
+    await using node = await start(volume.path, [], { command: volume.enter(commandOf(writer)) });
     for (const command of ["SET a 1", "SAVE", "SET b 1"]) await node.ask(command);
     volume.fill();
     runShell("mv dump.rdb old.rdb", volume.outsidePath);
@@ -60,7 +61,7 @@ describe.if(useReleases(SAME_LEVEL)).each(SAME_LEVEL)("release %s starts unatten
     await node.stop("SIGKILL");
     const copy = newDirectory();
     cpSync(volume.outsidePath, copy, { recursive: true });
-    expect(await visit(copy, ["DBSIZE"], { command: commandOf(version) })).toEqual([2]);
+    expect(await visit(copy, ["DBSIZE"])).toEqual([2]);
   });
 });
 

@@ -1,4 +1,4 @@
-/** A directory of `kvnode redis-server` passes between releases while the wall clock jumps. */
+/** A directory of `kvnode redis-server` is upgraded while the wall clock jumps. */
 import { describe, expect, test } from "bun:test";
 import { readMs } from "#base/text/duration.ts";
 import { hasMovableClock, MovableClock } from "../support/faults/movable-clock.ts";
@@ -9,13 +9,15 @@ import { runKvnode, startKvnode } from "../support/processes/kvnode-process.ts";
 import { FAST_ROOT, temporaryDirectories } from "../support/runner/temporary-directory.ts";
 import { byTier, LONG_SUITE } from "../support/runner/tier.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
-import { commandOf, SAME_LEVEL, useReleases } from "./releases.ts";
+import { commandOf, PREVIOUS, since, useReleases } from "./releases.ts";
 
 const HOUR_MS = 3_600_000;
 const MONTH_MS = 30 * 24 * HOUR_MS;
 
 const newDirectory = temporaryDirectories(FAST_ROOT);
-const isAvailable = hasMovableClock() && useReleases(SAME_LEVEL);
+const isAvailable = hasMovableClock() && useReleases(since("0.9"));
+/** The releases whose TTLs follow the wall clock on a single node. */
+const VERSIONS = byTier({ all: [PREVIOUS], long: since("1.0.0-rc.1") });
 
 /** Resolves to the expiry time of the key and of the field. */
 async function write(server: Server): Promise<number> {
@@ -33,7 +35,7 @@ async function expectTimes(server: Server, atMs: number, slackMs = 0): Promise<v
   }
 }
 
-describe.if(isAvailable).each(SAME_LEVEL)("release %s", (version) => {
+describe.if(isAvailable).each(VERSIONS)("a directory of %s", (version) => {
   const STEPS = byTier<[number, NodeJS.Signals][]>({
     all: [[-MONTH_MS, "SIGTERM"]],
     long: [
@@ -48,30 +50,32 @@ describe.if(isAvailable).each(SAME_LEVEL)("release %s", (version) => {
     using clock = new MovableClock();
     const [directory, port] = [newDirectory(), freePort()];
     const env = { ...clock.env, KVNODE_PORT: `${port}` };
-    await using node = await start(directory, [], { env });
-    const atMs = await write(node);
+    await using old = await start(directory, [], { env, command: commandOf(version) });
+    const atMs = await write(old);
     clock.setOffset(stepMs);
     // A write is acknowledged only after the step that it has met is stored.
-    if (signal === "SIGKILL") await node.ask("SET other 1 EX 1000");
-    await node.stop(signal);
-
-    await using old = await start(directory, [], { env, command: commandOf(version) });
-    await expectTimes(old, atMs, 500);
-    const { text } = await call("GET", `http://${HOST}:${port}/backup`);
-    expect(Number(text.match(/"unixMs":(\d+)/)?.[1])).toBeWithin(atMs - 500, atMs + 500);
+    if (signal === "SIGKILL") await old.ask("SET other 1 EX 1000");
     await old.stop(signal);
+
+    await using node = await start(directory, [], { env });
+    await expectTimes(node, atMs);
+    const { text } = await call("GET", `http://${HOST}:${port}/backup`);
+    expect(Number(text.match(/"unixMs":(\d+)/)?.[1])).toBe(atMs);
+    await node.stop(signal);
     clock.setOffset(0);
     await using again = await start(directory, [], { env });
-    await expectTimes(again, atMs, 500);
+    await expectTimes(again, atMs);
   });
+});
 
+describe.if(isAvailable && LONG_SUITE)("release", () => {
   // In a directory of a later release, TTLs follow the wall clock even then.
-  test.if(LONG_SUITE && version === "0.9").each(["SIGTERM", "SIGKILL"] as const)(
-    "leaves a directory that survives a late boot after %s",
+  test.each(["SIGTERM", "SIGKILL"] as const)(
+    "0.9 leaves a directory that survives a late boot after %s",
     async (signal) => {
       using clock = new MovableClock();
       const [directory, { env }] = [newDirectory(), clock];
-      await using old = await start(directory, [], { command: commandOf(version) });
+      await using old = await start(directory, [], { command: commandOf("0.9") });
       const atMs = await write(old);
       await old.stop(signal);
 
@@ -90,7 +94,7 @@ describe.if(isAvailable).each(SAME_LEVEL)("release %s", (version) => {
     },
   );
 
-  test.if(LONG_SUITE)("joins as the first peer, and then no step ends a TTL", async () => {
+  test(`${PREVIOUS} joins as the first peer, and then no step ends a TTL`, async () => {
     using clock = new MovableClock();
     const [address, peer] = [`${HOST}:${freePort()}`, `${HOST}:${freePort()}`];
     const portOf = (url: string) => url.slice(HOST.length + 1);

@@ -4,14 +4,22 @@ import { mkdtempSync } from "node:fs";
 import { join } from "node:path";
 import type { Version } from "../../bench/guard/releases.ts";
 import { freePort } from "../support/processes/free-port.ts";
+import { PATIENT } from "../support/processes/guarded-nodes.ts";
 import type { Env } from "../support/processes/process-fleet.ts";
 import { FAST_ROOT, temporaryDirectories } from "../support/runner/temporary-directory.ts";
+import { LONG_SUITE } from "../support/runner/tier.ts";
 import { Fleet, type Place } from "./fleet.ts";
 
 export const PARTITIONS = 8;
 
 /** A controller raises the feature level only after this timeout, which is 6 s by default. */
 export const QUICK_HEARTBEATS = { HEARTBEAT_INTERVAL: "250ms", HEARTBEAT_TIMEOUT: "3s" };
+
+/** The hang guard for a test with many restarts. Seven of a cluster can take over a minute. */
+export const UPGRADE_MS = 300_000;
+
+/** The two ways in which a node ends. */
+export const SIGNALS = ["SIGTERM", "SIGKILL"] as const;
 
 export type Storage = "in memory" | "on disk";
 
@@ -85,13 +93,38 @@ export function clusterOf(storage: Storage, env: Env = {}, controllerEnv: Env = 
   return newFleet([controller, ...workers]);
 }
 
-export type Kind = "group" | "cluster";
+export type Kind = "single" | "group" | "cluster";
 
 /** A group has automatic failover, except in release 0.1, which lacks it. */
 export function fleetFor(kind: Kind, version: Version, storage: Storage = "on disk"): Fleet {
+  if (kind === "single") return singleOf();
   if (kind === "cluster") return clusterOf(storage, QUICK_HEARTBEATS);
   return version === "0.1" ? groupOf(storage) : failoverGroupOf(storage);
 }
+
+/** On each push, it has only three workers and two partitions. */
+export function patientClusterOf(controllerEnv: Env = {}): Fleet {
+  const env = { ...PATIENT, ...QUICK_HEARTBEATS };
+  if (LONG_SUITE) return clusterOf("on disk", env, controllerEnv);
+  const fleet = clusterOf("on disk", { ...env, PARTITIONS: "2" }, controllerEnv);
+  return fleet.without(fleet.place("w4"));
+}
+
+/** The settings of a group whose leader a busy machine does not depose. */
+export const PATIENT_FAILOVER = { ...PATIENT, FAILOVER_TIMEOUT: "3s" };
+
+/** Between them, these have every kind of directory. */
+export const DEPLOYMENTS: readonly (readonly [string, () => Fleet])[] = [
+  ["redis-server with an RDB file", () => underRedisServer(singleOf(PATIENT), "no")],
+  ["redis-server with append-only files", () => underRedisServer(singleOf(PATIENT), "yes")],
+  ["a single node", () => singleOf(PATIENT)],
+  ["a leader and its followers", () => groupOf("on disk", { ...PATIENT, WRITE_QUORUM: "1" })],
+  [
+    "members under redis-server",
+    () => underRedisServer(failoverGroupOf("on disk", PATIENT_FAILOVER), "yes"),
+  ],
+  ["workers and their controller", () => patientClusterOf()],
+];
 
 function addressesOf(places: readonly Place[]): string {
   return places.map(({ url }) => new URL(url).host).join();

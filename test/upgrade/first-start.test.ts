@@ -1,154 +1,149 @@
-/** The first start of this release on old directories, when it is killed or gets no answer. */
+/** The first start of this build on an old directory, when it is killed or its disk is full. */
 import { describe, expect, test } from "bun:test";
-import { cpSync, rmSync } from "node:fs";
-import { FEATURE_LEVEL_MAX } from "#core/contracts/protocol/protocol.ts";
-import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
+import { cpSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { join } from "node:path";
 import type { Version } from "../../bench/guard/releases.ts";
-import {
-  type Finished,
-  KVNODE_COMMAND,
-  type KvnodeProcess,
-} from "../support/processes/kvnode-process.ts";
-import { SEED } from "../support/runner/seed.ts";
-import { LONG_SUITE } from "../support/runner/tier.ts";
+import { directoryOf } from "../process/members/volumes.ts";
+import { times } from "../redis/wire.ts";
+import { hasPrivateVolumes, PrivateVolume } from "../support/faults/private-volume.ts";
+import { type Finished, KVNODE_COMMAND } from "../support/processes/kvnode-process.ts";
+import { has, hasLinux, succeeds } from "../support/runner/needs.ts";
+import { byTier } from "../support/runner/tier.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
 import { Contents } from "./contents.ts";
-import { fleetFor, type Kind, newDirectory, useFleets } from "./deployments.ts";
+import {
+  fleetFor,
+  newDirectory,
+  singleOf,
+  UPGRADE_MS,
+  underRedisServer,
+  useFleets,
+} from "./deployments.ts";
 import type { Fleet, Place } from "./fleet.ts";
-import { commandOf, LEVELS, OLDEST_PEER, TOO_OLD, useReleases } from "./releases.ts";
+import { commandOf, LEVELS, PREVIOUS, since, useReleases, VERSIONS } from "./releases.ts";
 
-const KILLS_MS = 300_000;
-const random = createSeededRandom(SEED);
+type Case = readonly [name: string, version: Version, id: string, fleetOf: () => Fleet];
+
+const single = (version: Version): Case => ["a single node", version, "single", singleOf];
+const server = (version: Version): Case => {
+  return ["redis-server", version, "single", () => underRedisServer(singleOf(), "yes")];
+};
+const inCluster = (version: Version, id: string): Case => {
+  return [`the node ${id}`, version, id, () => fleetFor("cluster", version)];
+};
+
+const SINGLES = [...VERSIONS.map(single), ...since("0.8").map(server)];
+const OTHERS: Case[] = [
+  ["a leader", "0.1", "leader", () => fleetFor("group", "0.1")],
+  ["a member", PREVIOUS, "node1", () => fleetFor("group", PREVIOUS)],
+  inCluster("0.2", "w1"),
+  inCluster("0.2", "controller"),
+];
+
+/** Between two of these system calls, a process changes no name and completes no transaction. */
+const STEPS = "/^(f(data)?sync|ftruncate|rename(at2?)?|unlink(at)?)$";
+
+/** The free space with which a start is tried. */
+const ROOMS_KIB = byTier({ all: [0, 64, 512], long: [0, 4, 16, 32, 64, 128, 256, 512, 2_048] });
 
 useFleets();
 
-type Moment = (node: KvnodeProcess) => Promise<unknown>;
+const isAvailable = useReleases(VERSIONS);
+const canTrace = hasLinux("strace") && has("strace", succeeds("strace", "--trace=none", "true"));
 
-/** The moments at which to kill a start like this one: at each line of its log, and at random. */
-function momentsOf(log: string, durationMs: number): Moment[] {
-  const events = new Set(log.match(/"msg":"[^"]+"/g));
-  const atEvents = [...events].map((event): Moment => {
-    // Some events depend on the timing, and may not come again.
-    const options = { intervalMs: 1, timeoutMs: 2 * durationMs };
-    return (node) => waitUntil(() => node.stdout().includes(event), options).catch(() => {});
-  });
-  const atRandom: Moment = () => Bun.sleep(random.next() * durationMs);
-  return LONG_SUITE ? [...atEvents, ...Array(4).fill(atRandom)] : [atRandom];
-}
-
-/** Copies the directories of a stopped fleet, and returns a function that puts them back. */
-function saveDirectories({ places }: Fleet): () => void {
-  const pairs = places.map(({ env }) => [String(env.DATA_DIR), newDirectory()] as const);
+/** Copies the directories, and returns a function that puts their files back. */
+function saveDirectories(directories: readonly string[]): () => void {
+  const pairs = directories.map((directory) => [directory, newDirectory()] as const);
   for (const [directory, copy] of pairs) cpSync(directory, copy, { recursive: true });
   return () => {
     for (const [directory, copy] of pairs) {
-      rmSync(directory, { recursive: true });
+      for (const name of readdirSync(directory)) rmSync(join(directory, name), { recursive: true });
       cpSync(copy, directory, { recursive: true });
     }
   };
 }
 
-/** The old release must open the directory, or say that it is too new. */
-async function tryOldRelease(fleet: Fleet, place: Place, version: Version): Promise<void> {
+/** Resolves to the end of the node, or to undefined as soon as it answers at this path. */
+async function endBefore(path: string, fleet: Fleet, place: Place): Promise<Finished | undefined> {
   let end: Finished | undefined;
-  void fleet.start(place, commandOf(version)).finished.then((finished) => (end = finished));
-  await waitUntil(async () => end !== undefined || (await fetch(`${place.url}/status`)).ok);
-  if (end) expect([end.code, end.stderr]).toEqual([2, expect.stringContaining("newer kvnode")]);
-  await fleet.end(place, "SIGKILL");
+  void fleet.processOf(place).finished.then((finished) => (end = finished));
+  await waitUntil(async () => end !== undefined || (await fetch(`${place.url}${path}`)).ok);
+  return end;
 }
 
-const isAvailable = useReleases(["0.1", TOO_OLD, OLDEST_PEER]);
-
-describe.if(isAvailable)("a kill during the first start loses nothing", () => {
-  const cases: [Kind, Version, string][] = [
-    ["group", TOO_OLD, "node1"],
-    ["group", "0.1", "leader"],
-    ["group", OLDEST_PEER, "node2"],
-    ["cluster", TOO_OLD, "w1"],
-    ["cluster", TOO_OLD, "controller"],
-  ];
-  const chosen = LONG_SUITE ? cases : cases.slice(0, 1);
-
-  test.each(chosen)(
-    "if the %s of %s was stopped, at each step of %s",
-    async (kind, version, id) => {
-      const fleet = fleetFor(kind, version);
+describe.if(isAvailable && canTrace)("a kill at each step of the first start loses nothing", () => {
+  test.each(byTier({ all: [single("0.2"), server(PREVIOUS)], long: [...SINGLES, ...OTHERS] }))(
+    "at %s of %s",
+    async (_, version, id, fleetOf) => {
+      const fleet = fleetOf();
       const place = fleet.place(id);
       const contents = await Contents.writtenBy(version, fleet);
       await fleet.killAll();
-      const putBack = saveDirectories(fleet);
-      const startedAtMs = performance.now();
-      await fleet.startAll(KVNODE_COMMAND);
-      await fleet.untilLevel(FEATURE_LEVEL_MAX);
-      const log = fleet.processOf(place).stdout();
-      for (const moment of momentsOf(log, performance.now() - startedAtMs)) {
-        await fleet.killAll();
+      const putBack = saveDirectories(fleet.places.map(directoryOf));
+      const trace = join(newDirectory(), "trace");
+      // With --daemonize, the node is the process that the fleet has started, and can kill.
+      const strace = ["strace", "--daemonize", `--output=${trace}`, `--trace=${STEPS}`];
+      const startTraced = (...flags: string[]) => {
         putBack();
-        for (const each of fleet.places) fleet.start(each, KVNODE_COMMAND);
-        await moment(fleet.processOf(place));
-        await fleet.killAll();
-        await tryOldRelease(fleet, place, version);
-        await fleet.startAll(KVNODE_COMMAND);
-        await fleet.untilLevel(FEATURE_LEVEL_MAX);
-        await contents.checkListing(fleet);
-      }
-      await contents.check(fleet);
-    },
-    KILLS_MS,
-  );
-
-  test.each(chosen)(
-    "if the %s of %s keeps running, and that release returns after each step of %s",
-    async (kind, version, id) => {
-      const fleet = fleetFor(kind, version);
-      const place = fleet.place(id);
-      const contents = await Contents.writtenBy(version, fleet);
-      const goBack = async () => {
-        await fleet.end(place, "SIGKILL");
-        await fleet.restart(place, commandOf(version), { waits: false });
-        await contents.checkListing(fleet);
-        await fleet.end(place);
+        for (const each of fleet.without(place).places) fleet.start(each, KVNODE_COMMAND);
+        fleet.start(place, [...strace, ...flags, ...KVNODE_COMMAND]);
+        return endBefore("/ready", fleet, place);
       };
-      await fleet.end(place);
-      const startedAtMs = performance.now();
-      const first = fleet.start(place, KVNODE_COMMAND);
-      // Beside a release that can be its peer, the upgrade would complete only with the last node.
-      await (version === OLDEST_PEER ? fleet.untilReady() : first.finished);
-      for (const moment of momentsOf(first.stdout(), performance.now() - startedAtMs)) {
-        await goBack();
-        await moment(fleet.start(place, KVNODE_COMMAND));
+
+      expect(await startTraced()).toBeUndefined();
+      const calls = readFileSync(trace, "utf8").match(/^\w+(?=\()/gm) ?? [];
+      const kills = Object.entries(Object.groupBy(calls, String)).flatMap(([name, same = []]) =>
+        times(same.length, (at) => `--inject=${name}:signal=KILL:when=${at + 1}`),
+      );
+      let killed = 0;
+      for (const kill of kills) {
+        await fleet.killAll();
+        // Some steps depend on the timing, and may not come again.
+        if ((await startTraced(kill)) !== undefined) killed++;
+        await fleet.killAll();
+        await fleet.open(KVNODE_COMMAND);
+        await contents.checkListing(fleet);
       }
-      await goBack();
-      await fleet.restart(place, commandOf(version), { waits: false });
-      await fleet.untilLevel(LEVELS[version]);
+      expect(killed).toBeGreaterThan(kills.length / 2);
       await contents.check(fleet);
     },
-    KILLS_MS,
+    UPGRADE_MS,
   );
 });
 
-describe.if(isAvailable).each(["group", "cluster"] as const)("the first start of a %s", (kind) => {
-  const UNCHECKED = '"msg":"upgrade.unchecked"';
-
-  test("does not wait if all nodes answer", async () => {
-    const fleet = fleetFor(kind, OLDEST_PEER);
-    await fleet.startAll(KVNODE_COMMAND);
-    await fleet.untilLevel(FEATURE_LEVEL_MAX);
-    for (const place of fleet.places) {
-      expect(fleet.processOf(place).stdout()).not.toContain(UNCHECKED);
-    }
-  });
-
-  test.if(LONG_SUITE)("waits only briefly for a silent member", async () => {
-    const fleet = fleetFor(kind, TOO_OLD);
-    const contents = await Contents.writtenBy(TOO_OLD, fleet);
-    const silent = fleet.replicas.at(-1) as Place;
-    const others = fleet.without(silent);
-    fleet.processOf(silent).kill("SIGSTOP");
-    await Promise.all(others.places.map((place) => others.end(place, "SIGKILL")));
-    await others.startAll(KVNODE_COMMAND);
-    await others.untilLogged(new RegExp(`${silent.url}.*${UNCHECKED}`));
-    await others.untilLevel(LEVELS[OLDEST_PEER]);
-    await contents.check(others);
-  });
+describe.if(isAvailable && hasPrivateVolumes())("a full disk at the first start", () => {
+  test.each(byTier({ all: [single("0.2"), server(PREVIOUS)], long: SINGLES }))(
+    "of %s of %s loses nothing, and the next start completes the migration",
+    async (_, version, id, fleetOf) => {
+      using volume = await PrivateVolume.mount({ bytes: 256 * 1024 ** 2 });
+      const roomy = fleetOf();
+      const original = roomy.place(id);
+      const place = { ...original, env: { ...original.env, DATA_DIR: volume.path } };
+      const fleet = roomy.without(original).with(place);
+      await fleet.startAll(volume.enter(commandOf(version)));
+      await fleet.untilLevel(LEVELS[version]);
+      const contents = new Contents();
+      await contents.add(fleet, version);
+      await fleet.killAll();
+      const putBack = saveDirectories([volume.outsidePath]);
+      const command = volume.enter(KVNODE_COMMAND);
+      for (const roomKib of ROOMS_KIB) {
+        await fleet.killAll();
+        putBack();
+        volume.fill(roomKib * 1024);
+        fleet.start(place, command);
+        const end = await endBefore("/status", fleet, place);
+        if (end !== undefined) {
+          expect(end.code, end.stderr).toBeOneOf([2, 75]);
+          expect(end.stderr).toMatch(/\bfree\b/i);
+        }
+        await fleet.killAll();
+        volume.empty();
+        await fleet.startAll(command);
+        await fleet.untilUpgraded();
+        await contents.checkListing(fleet);
+      }
+      await contents.check(fleet);
+    },
+  );
 });

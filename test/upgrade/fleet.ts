@@ -1,5 +1,6 @@
 /** Nodes at fixed addresses, each of which can be restarted with another release of kvnode. */
 import { expect } from "bun:test";
+import { readdirSync } from "node:fs";
 import type { FollowerStatus } from "#core/contracts/api/status.ts";
 import { untilSettled } from "../process/etcd/etcd-cluster.ts";
 import { times } from "../redis/wire.ts";
@@ -10,6 +11,7 @@ import {
   type Finished,
   type KvnodeProcess,
   startKvnode,
+  stopAll,
 } from "../support/processes/kvnode-process.ts";
 import type { Env } from "../support/processes/process-fleet.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
@@ -95,6 +97,13 @@ export class Fleet {
     }
   }
 
+  /** Resolves when every node has the highest level that it supports. */
+  async untilUpgraded(): Promise<void> {
+    for (const { url } of this.places) {
+      await untilBody(`${url}/status?data=false`, (it) => it.featureLevel === it.featureLevelMax);
+    }
+  }
+
   /** Resolves when the replicas of the group, or those of each partition, have equal digests. */
   async untilEqual(): Promise<void> {
     const { replicas, isPartitioned } = this;
@@ -143,6 +152,15 @@ export class Fleet {
       this.start(place, typeof command === "function" ? command(place) : command, extra);
     }
     await this.untilReady();
+  }
+
+  /** Starts all nodes on their directories, and resolves when the feature level has risen. */
+  async open(command: Command): Promise<void> {
+    await this.startAll(command);
+    await this.untilUpgraded();
+    for (const place of this.places) {
+      expect(filesSetAsideAt(place), this.processOf(place).stdout()).toEqual([]);
+    }
   }
 
   /** Fails at once if a node exits. */
@@ -199,8 +217,21 @@ export class Fleet {
     await node?.stop(signal);
   }
 
+  /** Ends all nodes at once. After any signal but SIGKILL, each must exit with 0. */
+  async stopAll(signal: NodeJS.Signals): Promise<void> {
+    if (signal === "SIGKILL") return await this.killAll();
+    const ends = await stopAll(this.places.map((place) => this.processOf(place)));
+    for (const { code, stderr } of ends) expect(code, stderr).toBe(0);
+  }
+
   /** Includes the nodes that `with` has added, and those that `without` has left out. */
   async killAll(): Promise<void> {
     await Promise.all([...this.#running.keys()].map((id) => this.end({ id }, "SIGKILL")));
   }
+}
+
+/** A node keeps such copies if it takes its database or Redis's files for another program's. */
+function filesSetAsideAt({ env }: Place): string[] {
+  const names = readdirSync(String(env.DATA_DIR), { recursive: true, encoding: "utf8" });
+  return names.filter((name) => /^kvnode-(data-|originals-)|\.stray$/.test(name));
 }

@@ -5,14 +5,14 @@ import type { Version } from "../../bench/guard/releases.ts";
 import { Contents } from "./contents.ts";
 import { fleetFor, newDirectory, useFleets } from "./deployments.ts";
 import type { Place } from "./fleet.ts";
-import { commandOf, LEVELS, useReleases } from "./releases.ts";
+import { commandOf, LEVELS, useReleases, VERSIONS } from "./releases.ts";
 import { reopen } from "./reopen.ts";
 
 const KINDS = ["group", "cluster"] as const;
 
 useFleets();
 
-const isAvailable = useReleases(Object.keys(LEVELS) as Version[]);
+const isAvailable = useReleases(VERSIONS);
 
 describe.if(isAvailable)("directories of different releases open whole", () => {
   const pairs: [Version, Version][] = [
@@ -26,6 +26,7 @@ describe.if(isAvailable)("directories of different releases open whole", () => {
     ["0.7", "0.8"],
     ["0.8", "0.9"],
     ["0.9", "1.0.0-rc.1"],
+    ["1.0.0-rc.1", "1.0.0-rc.2"],
   ];
   const cases = KINDS.flatMap((kind) => pairs.map((pair) => [kind, ...pair] as const));
 

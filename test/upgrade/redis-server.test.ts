@@ -1,19 +1,13 @@
 /** This release starts on a directory that `kvnode redis-server` of an earlier release has used. */
 import { describe, expect, test } from "bun:test";
-import { renameSync, rmSync } from "node:fs";
+import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { dumpServer, fillServer } from "../support/data/redis-dataset.ts";
-import {
-  foldersIn,
-  launch,
-  redisFilesIn,
-  start,
-  visit,
-} from "../support/processes/beside-files.ts";
+import { foldersIn, start, visit } from "../support/processes/beside-files.ts";
 import { hasReference, REFERENCES } from "../support/processes/references.ts";
 import { SEED } from "../support/runner/seed.ts";
 import { FAST_ROOT, temporaryDirectories } from "../support/runner/temporary-directory.ts";
-import { byTier, LONG_SUITE } from "../support/runner/tier.ts";
+import { byTier } from "../support/runner/tier.ts";
 import { commandOf, useReleases } from "./releases.ts";
 
 /** The first release that has the command. */
@@ -60,23 +54,6 @@ describe.if(isAvailable).each(FORMATS)("a directory of redis-server 0.8 with %s"
       expect(await dumpServer(redis.port, UNORDERED)).toEqual(dump);
     },
   );
-
-  test.if(LONG_SUITE)("returns to 0.8 only through Redis's files", async () => {
-    const old = { flags, command: commandOf(VERSION) };
-    const { directory, dump } = await usedDirectory(flags, "SIGKILL");
-    await visit(directory, ["SET newer 1"], { flags, signal: "SIGKILL" });
-    const files = redisFilesIn(directory);
-    const refusal = { code: 2, stderr: expect.stringContaining("newer kvnode") };
-    await using refused = launch(directory, flags, old);
-    expect(await refused.finished).toMatchObject(refusal);
-    expect(redisFilesIn(directory)).toEqual(files);
-
-    expect(await visit(directory, ["GET newer"], { flags })).toEqual(["1"]);
-    renameSync(join(directory, "kvnode-data"), join(newDirectory(), "kvnode-data"));
-    await using node = await start(directory, flags, old);
-    expect(await node.ask("GETDEL newer")).toBe("1");
-    expect(await dumpServer(node.port, UNORDERED)).toEqual(dump);
-  });
 });
 
 test.if(isAvailable)("files that were removed under 0.8 do not empty the node", async () => {

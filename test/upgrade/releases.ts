@@ -1,27 +1,22 @@
 /** The real executables of the releases, which are built from the git history. */
-import { beforeAll } from "bun:test";
+import { beforeAll, expect } from "bun:test";
 import { takeRelease } from "../../bench/guard/builds.ts";
 import { RELEASES, type Version } from "../../bench/guard/releases.ts";
+import { KVNODE_COMMAND, runKvnode } from "../support/processes/kvnode-process.ts";
 import { has, succeeds } from "../support/runner/needs.ts";
-import { byTier } from "../support/runner/tier.ts";
 
-/** The last release. */
-export const PREVIOUS: Version = "1.0.0-rc.1";
+export type Release = Version | "this build";
 
-/** The releases that have this build's feature level, so the way back to them stays open. */
-export const SAME_LEVEL: Version[] = ["0.9", PREVIOUS];
+/** Every release, oldest first. */
+export const VERSIONS = Object.keys(RELEASES) as Version[];
 
-/** The oldest release from which a rolling upgrade works. It has the lowest feature level. */
-export const OLDEST_PEER: Version = "0.8";
+/** The last release, which is the only one that runs beside this build. */
+export const PREVIOUS = VERSIONS.at(-1) as Version;
 
-/** The newest release that is too old for one. */
-export const TOO_OLD: Version = "0.7";
-
-/** The releases before OLDEST_PEER. The tests of each push use only the first and the last. */
-export const OLDER = byTier<Version[]>({
-  all: ["0.1", TOO_OLD],
-  long: ["0.1", "0.2", "0.3", "0.4", "0.5", "0.6", "0.7"],
-});
+/** This release and all later ones. */
+export function since(first: Version): Version[] {
+  return VERSIONS.slice(VERSIONS.indexOf(first));
+}
 
 /** The highest feature level of each release. */
 export const LEVELS: Readonly<Record<Version, number>> = {
@@ -52,8 +47,16 @@ export function useReleases(versions: readonly Version[]): boolean {
   return true;
 }
 
-export function commandOf(version: Version): readonly string[] {
-  const executable = executables.get(version);
-  if (executable === undefined) throw new Error(`pass ${version} to useReleases`);
+export function commandOf(release: Release): readonly string[] {
+  if (release === "this build") return KVNODE_COMMAND;
+  const executable = executables.get(release);
+  if (executable === undefined) throw new Error(`pass ${release} to useReleases`);
   return [executable];
+}
+
+/** Runs a command of this release's CLI, which must succeed. Resolves to its output. */
+export async function runCli(release: Release, ...args: string[]): Promise<string> {
+  const { code, stdout, stderr } = await runKvnode(args, { command: commandOf(release) });
+  expect(code, stderr).toBe(0);
+  return stdout;
 }

@@ -1,84 +1,75 @@
 /** One rolling upgrade under load, with a downgrade on the way and another that comes too late. */
 import { expect } from "bun:test";
 import { FEATURE_LEVEL_MAX } from "#core/contracts/protocol/protocol.ts";
-import type { Version } from "../../bench/guard/releases.ts";
-import { bulk, OK, Wire } from "../redis/wire.ts";
-import { sealed } from "../support/data/dump-payloads.ts";
-import { call } from "../support/http/call.ts";
+import { replaceDirectory } from "../process/members/volumes.ts";
+import { Wire } from "../redis/wire.ts";
 import { untilStatus } from "../support/http/until-answer.ts";
-import { KVNODE_COMMAND } from "../support/processes/kvnode-process.ts";
 import { byTier, LONG_SUITE } from "../support/runner/tier.ts";
+import { newDirectory } from "./deployments.ts";
 import type { Fleet, Place } from "./fleet.ts";
-import { commandOf, LEVELS } from "./releases.ts";
+import { commandOf, LEVELS, PREVIOUS, type Release } from "./releases.ts";
 import { type Endpoint, SAMPLES } from "./samples.ts";
-import { httpWrite, largeWrite, redisWrite, scriptWrite, Writer } from "./writer.ts";
+import { checkTimedHashes, storeTimedHash } from "./timed-hashes.ts";
+import { httpWrite, Journal, largeWrite, redisWrite, scriptWrite, Writer } from "./writer.ts";
 
 /** `leader` stands for the controller in a partitioned cluster. */
 export type Order = "leader first" | "leader last";
 
-/** The hang guard for `run`. Seven graceful restarts of a cluster can take over a minute. */
-export const UPGRADE_MS = 300_000;
-
 /** Each writer gets this many acknowledgments between two restarts, besides those during them. */
 const WRITES_PER_STEP = byTier({ all: 10, long: 50 });
 
+const SAMPLE = SAMPLES[PREVIOUS];
+
 export class RollingUpgrade {
   readonly #fleet: Fleet;
-  /** The old release. */
-  readonly #from: Version;
   /** The nodes that hold keys. */
   readonly #nodes: readonly Place[];
-  readonly #upgraded = new Set<Place>();
+  readonly #hasFailover: boolean;
   /** The names of the samples that have been stored. */
   readonly #samples: string[] = [];
+  /** The keys of the hashes that have been stored. */
+  readonly #hashes: string[] = [];
+  readonly #journal = new Journal("journal");
   #writers: Writer[] = [];
   /** The script that was loaded before the upgrade. */
   #sha: string | undefined;
   /** The node that is being restarted, which gets no requests. */
   #away: Place | undefined;
 
-  constructor(fleet: Fleet, from: Version) {
+  constructor(fleet: Fleet) {
     this.#fleet = fleet;
-    this.#from = from;
     this.#nodes = fleet.replicas;
+    this.#hasFailover = fleet.places.every(({ env }) => "FAILOVER_TIMEOUT" in env);
   }
 
-  /** `whileMixed` is called when the first node has been upgraded. */
-  async run(order: Order, whileMixed = async (_upgraded: Place) => {}): Promise<void> {
-    const oldLevel = LEVELS[this.#from];
-    const raisesLevel = oldLevel < FEATURE_LEVEL_MAX;
-    await this.#fleet.startAll(commandOf(this.#from));
-    await this.#fleet.untilLevel(oldLevel);
+  async run(order: Order): Promise<void> {
+    await this.#fleet.startAll(commandOf(PREVIOUS));
+    await this.#fleet.untilLevel(LEVELS[PREVIOUS]);
     const leader = await this.#fleet.leader();
-    const others = this.#fleet.places.filter((place) => place !== leader);
+    const others = this.#fleet.without(leader).places;
     const places = order === "leader first" ? [leader, ...others] : [...others, leader];
     const [first, last] = [places[0], places.at(-1)] as [Place, Place];
     this.#startWriters();
-    await this.#useEveryNode();
+    await this.#useEveryNode(first);
     for (const place of places.slice(0, -1)) {
-      await this.#restart(place, "new");
-      if (place === first) await this.#excuse(() => whileMixed(first));
-      await this.#useEveryNode();
+      await this.#restart(place, "this build");
+      // The leader runs the commands, so each release must lead to show what it writes and reads.
+      if (order === "leader first") await this.#lead(place);
+      await this.#useEveryNode(place);
     }
-    for (const { url } of this.#upgraded) {
-      const { body } = await call("GET", `${url}/status`);
-      expect(body).toMatchObject({ featureLevel: oldLevel, upgraded: !raisesLevel });
-    }
-    await this.#restart(first, "old");
-    await this.#useEveryNode();
-    await this.#restart(first, "new");
-    await this.#restart(last, "new");
+    await this.#lead(last);
+    await this.#fleet.untilLevel(LEVELS[PREVIOUS]);
+    // An empty designated leader would wait for an operator.
+    const returning = first.env.ROLE === "leader" ? (others[0] as Place) : first;
+    await this.#restart(returning, PREVIOUS);
+    await this.#useEveryNode(returning);
+    await this.#restart(returning, "this build");
+    await this.#restart(last, "this build");
     await this.#fleet.untilLevel(FEATURE_LEVEL_MAX);
-    await this.#useEveryNode();
-    // Without a new feature level, it is never too late to go back.
-    if (!raisesLevel) await this.#restart(others[0] as Place, "old");
+    await this.#useEveryNode(last);
+    await this.#goBackTooLate();
     for (const writer of this.#writers) await writer.stop();
-    if (raisesLevel) await this.#downgradeTooLate(others[0] as Place);
     await this.#checkEverything();
-  }
-
-  get #hasLevel7(): boolean {
-    return LEVELS[this.#from] >= 7 || this.#upgraded.size === this.#fleet.places.length;
   }
 
   #startWriters(): void {
@@ -93,6 +84,7 @@ export class RollingUpgrade {
       new Writer(redisWrite(port), "redis"),
       new Writer(scriptWrite(port), "script"),
       new Writer(largeWrite(port), "beside-large"),
+      new Writer(this.#journal.writeAt(port), "{journal}"),
     ];
   }
 
@@ -100,40 +92,63 @@ export class RollingUpgrade {
     for (const writer of this.#writers) writer.hurry(WRITES_PER_STEP);
   }
 
-  /** In a partitioned cluster, and when a follower restarts, no write may fail. */
-  async #restart(place: Place, release: "old" | "new"): Promise<void> {
-    const command = release === "old" ? commandOf(this.#from) : KVNODE_COMMAND;
-    const leads = place.id !== "controller" && place === (await this.#fleet.leader());
+  /** No write may fail, unless the node leads a group that has no failover. */
+  async #restart(place: Place, release: Release): Promise<void> {
+    const stopsWrites = place.env.ROLE === "leader";
+    // A leader is ready with a bare quorum, which stopping the next node would take away.
+    await this.#fleet.entry();
+    await this.#takeAway(place);
+    const restart = async () => {
+      await this.#fleet.end(place);
+      // Until the level rises, only a controller's directory stays readable by the last release.
+      const hasReplicasOnDisk = "DATA_DIR" in place.env && place.id !== "controller";
+      if (release === PREVIOUS && hasReplicasOnDisk) replaceDirectory(place);
+      await this.#fleet.restart(place, commandOf(release), { waits: false });
+    };
+    await (stopsWrites ? this.#excuse(restart) : restart());
+    this.#away = undefined;
+  }
+
+  async #takeAway(place: Place): Promise<void> {
     await this.#pause(async () => {
       this.#away = place;
     });
     // The handover is brief, so a slow writer could miss it.
     this.#hurryWriters();
-    const restart = () => this.#fleet.restart(place, command);
-    await (leads ? this.#excuse(restart) : restart());
-    this.#away = undefined;
-    if (release === "new") this.#upgraded.add(place);
-    else this.#upgraded.delete(place);
   }
 
-  /** Stores a sample through each node, reads it at the next, and compares the replicas. */
-  async #useEveryNode(): Promise<void> {
+  async #lead(place: Place): Promise<void> {
+    if (!this.#hasFailover) return;
     this.#hurryWriters();
-    const round = this.#samples.length;
+    await promote(place);
+    expect(await this.#fleet.leader()).toBe(place);
+    await checkTimedHashes(this.#nodes, this.#hashes);
+  }
+
+  /**
+   * Stores a sample through each node, reads it at the next, and compares the replicas. On each
+   * push, only the node that has changed stores one.
+   */
+  async #useEveryNode(changed: Place): Promise<void> {
+    this.#hurryWriters();
+    const round = this.#hashes.length;
     await Promise.all(
       this.#nodes.map(async (place, index) => {
         const name = `${place.id}-${round}`;
+        this.#hashes.push(await storeTimedHash(place, name));
+        if (!LONG_SUITE && place !== changed) return;
         this.#samples.push(name);
-        await SAMPLES[this.#from].store(this.#writerAt(place), name);
+        await SAMPLE.store(this.#writerAt(place), name);
         const next = this.#nodes[(index + 1) % this.#nodes.length] as Place;
-        await SAMPLES[this.#from].check(next, name, this.#writerAt(next));
+        await SAMPLE.check(next, name, this.#writerAt(next));
       }),
     );
     await this.#useScript();
-    await this.#useDumps();
-    await this.#useServerCommands();
     await Promise.all(this.#writers.map((writer) => writer.untilCaughtUp()));
-    await this.#pause(() => this.#fleet.untilEqual());
+    await this.#pause(async () => {
+      await this.#fleet.untilEqual();
+      await checkTimedHashes(this.#nodes, this.#hashes);
+    });
   }
 
   /** Nodes keep scripts only in memory, so one that has restarted must get it from the others. */
@@ -145,69 +160,31 @@ export class RollingUpgrade {
     }
   }
 
-  /** Beside a node of 0.8, every node refuses them as unknown, and their MULTI applies nothing. */
-  async #useDumps(): Promise<void> {
-    const payload = sealed("\x00\x01v", 6);
-    for (const { id, redisPort } of this.#nodes) {
-      using wire = new Wire(redisPort);
-      const key = `restored-${id}`;
-      const restore = ["RESTORE", key, "0", payload, "REPLACE"];
-      if (this.#hasLevel7) {
-        expect(await wire.ask(restore)).toBe(OK);
-        expect(await wire.ask(`DUMP ${key}`)).toBe(bulk(payload));
-        continue;
-      }
-      for (const line of [restore, ["DUMP", key]]) {
-        expect(await wire.ask(line)).toStartWith(`-ERR unknown command '${line[0]}'`);
-        const replies = await wire.pipelined(["MULTI", `SET ${key} 1`, line, "EXEC"]);
-        expect(replies.at(-1)).toStartWith("-EXECABORT");
-        const script = ["EVAL", "return redis.call(unpack(ARGV))", "1", key, ...line];
-        expect(await wire.ask(script)).toMatch(/^-ERR unknown (Redis )?command/i);
-      }
-      expect(await wire.ask(`EXISTS ${key}`)).toBe(":0\r\n");
-    }
-  }
-
-  /** A node of 0.8 would close the link on which a follower asked it for an RDB file. */
-  async #useServerCommands(): Promise<void> {
-    const lines = ["REPLCONF", "SYNC", "REPLICAOF NO ONE", "LATENCY LATEST", "MEMORY PURGE"];
-    for (const { redisPort } of this.#nodes) {
-      using wire = new Wire(redisPort);
-      const replies = await wire.oneByOne(lines);
-      const unknown = lines.filter((_, at) => replies[at]?.startsWith("-ERR unknown "));
-      expect(unknown).toEqual(this.#hasLevel7 ? [] : lines);
-    }
-  }
-
-  /** A directory is refused at the start. A node without one is rejected by the others. */
-  async #downgradeTooLate(place: Place): Promise<void> {
+  /** The others refuse even an empty node, and say why. way-back.test.ts tries its directory. */
+  async #goBackTooLate(): Promise<void> {
     const fleet = this.#fleet;
-    const command = commandOf(this.#from);
-    if (place.env.DATA_DIR === undefined) {
-      await fleet.end(place);
-      fleet.start(place, command);
-      await fleet.untilLogged(/older kvnode.*upgrade/);
-      expect((await fetch(`${place.url}/ready`).catch(() => undefined))?.ok).not.toBe(true);
-      await fleet.restart(place, KVNODE_COMMAND, { waits: false });
-      return;
-    }
-    await fleet.killAll();
-    for (const each of fleet.places) {
-      const { code, stderr } = await fleet.startRefused(each, command);
-      expect([code, stderr]).toEqual([2, expect.stringContaining("newer kvnode")]);
-    }
-    await fleet.startAll(KVNODE_COMMAND);
+    const place = fleet.without(await fleet.leader()).places[0] as Place;
+    await fleet.entry();
+    await this.#takeAway(place);
+    await fleet.end(place);
+    fleet.start(place, commandOf(PREVIOUS), place.env.DATA_DIR ? { DATA_DIR: newDirectory() } : {});
+    const advice = `${place.id} runs an earlier release.*upgrade ${place.id} to`;
+    await fleet.untilLogged(new RegExp(advice));
+    expect((await fetch(`${place.url}/ready`).catch(() => undefined))?.ok).not.toBe(true);
+    await fleet.restart(place, commandOf("this build"), { waits: false });
+    this.#away = undefined;
   }
 
   async #checkEverything(): Promise<void> {
     await this.#fleet.untilLevel(FEATURE_LEVEL_MAX);
     for (const writer of this.#writers) await writer.verify(this.#nodes.map(({ url }) => url));
+    await this.#journal.checkAt((await this.#fleet.entry()).redisPort);
     await Promise.all(
       this.#nodes.map(async (place, index, { length }) => {
         // The digests show that the replicas are equal, so the nodes can share the reading.
         const isItsShare = (_: string, at: number) => LONG_SUITE || (at + 2) % length === index;
         for (const name of this.#samples.filter(isItsShare)) {
-          await SAMPLES[this.#from].check(place, name, this.#writerAt(place));
+          await SAMPLE.check(place, name, this.#writerAt(place));
         }
       }),
     );

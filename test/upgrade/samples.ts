@@ -390,6 +390,31 @@ const LARGE_PACKED: Sample = {
   },
 };
 
+const WIDE_FIELDS = times(48, (index) => `field${47 - index}`);
+const WIDE_VALUE = "v".repeat(64);
+const RANKED = MEMBERS.slice(0, 128);
+
+/** Release 1.0.0-rc.2 packs up to 6 KiB, and sorted sets of up to 128 members. */
+const WIDE_PACKED: Sample = {
+  async store(at, name) {
+    await LARGE_PACKED.store(at, name);
+    using wire = new Wire(at.redisPort ?? 0);
+    const replies = await wire.oneByOne([
+      ["HSET", keyOf(name, "wide"), ...WIDE_FIELDS.flatMap((field) => [field, WIDE_VALUE])],
+      ["ZADD", keyOf(name, "ranked"), ...RANKED.flatMap((member, rank) => [`${rank}`, member])],
+    ]);
+    expect(replies).toEqual([":48\r\n", ":128\r\n"]);
+  },
+  async check(at, name, writer) {
+    await LARGE_PACKED.check(at, name, writer);
+    const pairs = WIDE_FIELDS.flatMap((field) => [field, WIDE_VALUE]);
+    await untilReplies(at, {
+      [`HGETALL ${keyOf(name, "wide")}`]: list(...pairs),
+      [`ZRANGE ${keyOf(name, "ranked")} 0 -1`]: list(...RANKED),
+    });
+  },
+};
+
 /** What each release can store. */
 export const SAMPLES: Readonly<Record<Version, Sample>> = {
   "0.1": PLAIN,
@@ -402,6 +427,7 @@ export const SAMPLES: Readonly<Record<Version, Sample>> = {
   "0.8": UNIX_TIMES,
   "0.9": DUMPS_AND_FLUSHES,
   "1.0.0-rc.1": LARGE_PACKED,
+  "1.0.0-rc.2": WIDE_PACKED,
 };
 
 /** Checks a sample that was restored from a backup, at a node that accepts writes. */
@@ -411,4 +437,15 @@ export async function checkRestored(version: Version, at: Endpoint, name: string
   await wire.ask("CONFIG SET notify-keyspace-events Ee");
   expect((await call("DELETE", urlOf(at, name, "counter"))).body.existed).toBe(true);
   await SAMPLES[version].check(at, name, at);
+}
+
+/** Release 0.3 stored streams without the counters that a consumer group needs. */
+export async function expectConsumable({ redisPort }: Endpoint, name: string): Promise<void> {
+  const stream = keyOf(name, "stream");
+  using wire = new Wire(redisPort ?? 0);
+  await wire.oneByOne([
+    `XGROUP CREATE ${stream} g 0`,
+    `XREADGROUP GROUP g a COUNT 1 STREAMS ${stream} >`,
+  ]);
+  expect(await wire.ask(`XINFO GROUPS ${stream}`)).toMatch(/pending\r\n:1.*5-1.*lag\r\n:0/s);
 }

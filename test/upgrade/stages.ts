@@ -8,17 +8,11 @@ import { type DumpedKey, dumpServer } from "../support/data/redis-dataset.ts";
 import { untilStatus } from "../support/http/until-answer.ts";
 import { untilReplicated } from "../support/http/until-replicated.ts";
 import { type Server, start } from "../support/processes/beside-files.ts";
-import type { Env } from "../support/processes/process-fleet.ts";
 import { REFERENCES } from "../support/processes/references.ts";
 import { newDirectory } from "./deployments.ts";
 import type { Fleet, Place } from "./fleet.ts";
+import type { Release } from "./releases.ts";
 import { STATES } from "./states.ts";
-
-/** The settings of every node that holds keys. */
-export const STATE_SETTINGS: Env = Object.assign(
-  {},
-  ...Object.values(STATES).map(({ settings }) => settings),
-);
 
 /** Redis gets no samples, which have checks of their own. */
 const SAMPLE_DATABASES = [0, 2];
@@ -43,7 +37,7 @@ export class Stages implements AsyncDisposable {
   }
 
   /** Enters every state once more. */
-  async write(fleet: Fleet, { isThisBuild }: { isThisBuild: boolean }): Promise<void> {
+  async write(fleet: Fleet, release: Release): Promise<void> {
     const entry = await fleet.entry();
     const number = this.#count++;
     for (const [name, state] of Object.entries(STATES)) {
@@ -56,12 +50,17 @@ export class Stages implements AsyncDisposable {
         expect(errors, name).toEqual([]);
         expect(await node.pipelined(all), `${name}, in stage ${number}`).toEqual(expected);
       };
-      await state.enter({ number, isThisBuild, fleet, entry, write });
+      await state.enter({ number, release, fleet, entry, write });
     }
   }
 
+  /** The databases in which the states have left keys. */
+  async databases(): Promise<string[]> {
+    return `${await this.#redis.ask("INFO keyspace")}`.match(/(?<=^db)\d+/gm) ?? [];
+  }
+
   /** The fleet has exactly Redis's data, whose times may have shifted by up to `shiftMs`. */
-  async check(fleet: Fleet, shiftMs = 0): Promise<void> {
+  async check(fleet: Fleet, { shiftMs = 0, hasLibraries = true } = {}): Promise<void> {
     const entry = await fleet.entry();
     if (fleet.isPartitioned) await untilReplicated(fleet.replicas);
     const { keys, libraries } = await dumpServer(entry.redisPort, {}, (database) => {
@@ -75,7 +74,7 @@ export class Stages implements AsyncDisposable {
       expect(keys[name], `${name}, ${when}`).toEqual(withErrors(key, CLOCK_ERROR_MS + shiftMs));
     }
     const own = libraries.filter((source) => !source.startsWith(SAMPLE_LIBRARY));
-    expect(own, when).toEqual(expected.libraries);
+    expect(own, when).toEqual(hasLibraries ? expected.libraries : []);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

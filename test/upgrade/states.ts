@@ -1,5 +1,5 @@
 /**
- * The states that the test of the way back leaves in its nodes for the other release. A change that
+ * The states that one release leaves in its nodes, backups and exports for another. A change that
  * stores something in a new way adds an entry to STATES; see docs/develop/releasing.md.
  */
 import { expect } from "bun:test";
@@ -7,18 +7,18 @@ import { libraryOf, load } from "../redis/function-corpus.ts";
 import { encode, type Line, OK, times, Wire } from "../redis/wire.ts";
 import { datasetCommands } from "../support/data/redis-dataset.ts";
 import { untilStatus } from "../support/http/until-answer.ts";
-import type { Env } from "../support/processes/process-fleet.ts";
 import { SEED } from "../support/runner/seed.ts";
 import { byTier, LONG_SUITE } from "../support/runner/tier.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
 import type { Fleet, Place } from "./fleet.ts";
+import type { Release } from "./releases.ts";
 
-/** The time between two changes of the release. */
+/** One pass through all states. The release changes only between stages. */
 export interface Stage {
   /** It counts from 0. */
   readonly number: number;
-  /** Whether this build runs the writes, instead of an earlier release. */
-  readonly isThisBuild: boolean;
+  /** The release that runs the writes. */
+  readonly release: Release;
   readonly fleet: Fleet;
   /** The leader, or a worker. */
   readonly entry: Place;
@@ -30,8 +30,6 @@ export interface Stage {
 }
 
 export interface State {
-  /** What every node that holds keys needs for this state. */
-  readonly settings?: Env;
   enter(stage: Stage): Promise<void>;
 }
 
@@ -108,8 +106,8 @@ export const STATES: Readonly<Record<string, State>> = {
     },
   },
 
-  // The earlier releases pack only 2 KiB, and only 64 members of a sorted set. Their backups would
-  // cut a larger packed hash with a field TTL.
+  // Releases before 1.0.0-rc.2 pack only 2 KiB, and only 64 members of a sorted set. The backups of
+  // 1.0.0-rc.2 would cut a larger packed hash with a field TTL.
   "packed collections of up to 6 KiB, which the next stage changes in one way each": {
     enter({ number, write }) {
       const padded = (size: number, length: number) =>
@@ -220,8 +218,8 @@ export const STATES: Readonly<Record<string, State>> = {
   },
 
   "a store that a single node has dropped after a flush": {
-    async enter({ number, isThisBuild, fleet, entry, write }) {
-      if (fleet.places.length > 1 || !isThisBuild || number > LAST_STAGE_WITH_DROP) return;
+    async enter({ number, release, fleet, entry, write }) {
+      if (fleet.places.length > 1 || release === "0.9" || number > LAST_STAGE_WITH_DROP) return;
       await write(9, ["FLUSHDB", ...toStore(MARKED_KEYS)]);
       // Wait for the reply. A digest that begins before the mark's commit would prevent the drop.
       await write(9, ["FLUSHDB"]);
@@ -234,9 +232,9 @@ export const STATES: Readonly<Record<string, State>> = {
 
   // This state lasts only until its sweep ends, so it must stay the last.
   "a flush mark": {
-    async enter({ number, isThisBuild, fleet, entry, write }) {
+    async enter({ number, fleet, entry, write }) {
       const isSingle = fleet.places.length === 1;
-      const isChosenStage = isThisBuild && number === 1;
+      const isChosenStage = number === 1;
       // A cluster needs ten times as many keys for a mark, and three nodes store those of a group.
       const isDue = LONG_SUITE ? isSingle || isChosenStage : isSingle && isChosenStage;
       if (!isDue) return;

@@ -1,8 +1,6 @@
-/** All nodes of a release are killed, and this one starts on their data. */
+/** All nodes of a release end, and this build starts on their directories. */
 import { describe, expect, test } from "bun:test";
-import { createHash } from "node:crypto";
 import type { Version } from "../../bench/guard/releases.ts";
-import { Wire } from "../redis/wire.ts";
 import { call } from "../support/http/call.ts";
 import { untilStatus } from "../support/http/until-answer.ts";
 import { HAS_ETCD, startEtcd } from "../support/processes/etcd.ts";
@@ -13,22 +11,25 @@ import { Contents } from "./contents.ts";
 import {
   clusterOf,
   fleetFor,
+  type Kind,
   newDirectory,
   placeOf,
   QUICK_HEARTBEATS,
+  SIGNALS,
+  UPGRADE_MS,
   useFleets,
 } from "./deployments.ts";
 import type { Fleet, Place } from "./fleet.ts";
-import { commandOf, LEVELS, OLDER, OLDEST_PEER, SAME_LEVEL, useReleases } from "./releases.ts";
+import { commandOf, LEVELS, PREVIOUS, useReleases, VERSIONS } from "./releases.ts";
 import { reopen } from "./reopen.ts";
-import { checkRestored } from "./samples.ts";
+import { expectConsumable } from "./samples.ts";
 
-/** On each push, way-back.test.ts opens the data of the later releases. */
-const VERSIONS = byTier<Version[]>({
-  all: [...OLDER, OLDEST_PEER],
-  long: [...OLDER, OLDEST_PEER, ...SAME_LEVEL],
-});
-const KINDS = ["group", "cluster"] as const;
+type Case = [Version, NodeJS.Signals];
+
+const EVERY_CASE = VERSIONS.flatMap((version) => SIGNALS.map((signal): Case => [version, signal]));
+
+/** Each push runs only the chosen cases. There, states.test.ts opens those of the last release. */
+const casesOf = (...chosen: Case[]) => byTier({ all: chosen, long: EVERY_CASE });
 
 useFleets();
 
@@ -53,73 +54,86 @@ async function expectMembers(fleet: Fleet): Promise<void> {
   expect(body.writeQuorum).toBe(1);
 }
 
-/** Release 0.3 stored streams without the counters that a consumer group needs. */
-async function expectConsumable({ redisPort }: Place, stream: string): Promise<void> {
-  using wire = new Wire(redisPort);
-  await wire.oneByOne([
-    `XGROUP CREATE ${stream} g 0`,
-    `XREADGROUP GROUP g a COUNT 1 STREAMS ${stream} >`,
-  ]);
-  expect(await wire.ask(`XINFO GROUPS ${stream}`)).toMatch(/pending\r\n:1.*5-1.*lag\r\n:0/s);
-}
-
 const isAvailable = useReleases(VERSIONS);
 
-describe.if(isAvailable).each(VERSIONS)("the data of release %s", (version) => {
-  const hasMembers = LEVELS[version] > 0;
+describe.if(isAvailable)("the directories of", () => {
+  const singles = VERSIONS.map((version, at): Case => [version, at % 2 ? "SIGKILL" : "SIGTERM"]);
 
-  test("opens whole in a group, with its members", async () => {
-    let fleet = fleetFor("group", version);
-    const contents = await Contents.writtenBy(version, fleet);
-    if (hasMembers) fleet = await replaceMember(fleet, commandOf(version));
-    await reopen(fleet, contents);
-    if (hasMembers) await expectConsumable(await fleet.leader(), "{sample0}stream");
-    else fleet = await replaceMember(fleet, KVNODE_COMMAND);
-    await expectMembers(fleet);
-  });
+  test.each(casesOf(...singles))(
+    "a single node of %s open whole after %s",
+    async (version, signal) => {
+      const fleet = fleetFor("single", version);
+      await reopen(fleet, await Contents.writtenBy(version, fleet), signal);
+    },
+  );
 
-  test("opens whole in a cluster, with its workers", async () => {
-    const fleet = fleetFor("cluster", version);
-    const contents = await Contents.writtenBy(version, fleet);
-    await fleet.keepingCluster(() => reopen(fleet, contents));
-  });
+  test.each(casesOf(["0.1", "SIGKILL"], ["0.7", "SIGTERM"]))(
+    "a group of %s open whole after %s, with its members",
+    async (version, signal) => {
+      const hasMembers = LEVELS[version] > 0;
+      let fleet = fleetFor("group", version);
+      const contents = await Contents.writtenBy(version, fleet);
+      if (hasMembers) fleet = await replaceMember(fleet, commandOf(version));
+      await reopen(fleet, contents, signal);
+      if (hasMembers) await expectConsumable(await fleet.leader(), "sample0");
+      else fleet = await replaceMember(fleet, KVNODE_COMMAND);
+      await expectMembers(fleet);
+    },
+  );
 
-  test.if(LONG_SUITE).each([...KINDS])("opens in a %s whose member never returns", async (kind) => {
-    const fleet = fleetFor(kind, version);
-    const contents = await Contents.writtenBy(version, fleet);
-    const lost = fleet.replicas[0] as Place;
-    await fleet.killAll();
-    const others = fleet.without(lost);
-    // The new level waits for the member, which in a cluster keeps its replicas for an hour.
-    await reopen(others, contents, Math.max(LEVELS[version], LEVELS[OLDEST_PEER]));
-  });
+  test.each(casesOf(["0.1", "SIGTERM"]))(
+    "a cluster of %s open whole after %s, with its workers",
+    async (version, signal) => {
+      const fleet = fleetFor("cluster", version);
+      const contents = await Contents.writtenBy(version, fleet);
+      await fleet.keepingCluster(() => reopen(fleet, contents, signal));
+    },
+  );
 
-  test.if(LONG_SUITE && HAS_ETCD)("opens whole with a controller on etcd", async () => {
-    await using etcd = await startEtcd(newDirectory());
-    const store = { CONTROLLER_STORE: etcd.url };
-    // Releases 0.1 and 0.2 ignore the setting, so their directory moves into etcd.
-    const fleet = clusterOf("on disk", QUICK_HEARTBEATS, store);
-    const contents = await Contents.writtenBy(version, fleet);
-    await fleet.keepingCluster(async () => {
+  test.if(HAS_ETCD).each(casesOf(["0.8", "SIGKILL"]))(
+    "a cluster of %s open whole after %s, with its state in etcd",
+    async (version, signal) => {
+      await using etcd = await startEtcd(newDirectory());
+      // Releases 0.1 and 0.2 ignore the setting, so their directory moves into etcd.
+      const fleet = clusterOf("on disk", QUICK_HEARTBEATS, { CONTROLLER_STORE: etcd.url });
+      const contents = await Contents.writtenBy(version, fleet);
+      await fleet.keepingCluster(async () => {
+        await reopen(fleet, contents, signal);
+        const env = { DATA_DIR: newDirectory() };
+        await fleet.restart(fleet.place("controller"), KVNODE_COMMAND, { env });
+      });
+    },
+  );
+
+  const KINDS = ["group", "cluster"] as const;
+
+  test.if(LONG_SUITE).each(KINDS.flatMap((kind) => VERSIONS.map((it) => [kind, it] as const)))(
+    "a %s of %s open whole if a member never returns",
+    async (kind, version) => {
+      const fleet = fleetFor(kind, version);
+      const contents = await Contents.writtenBy(version, fleet);
+      await fleet.killAll();
+      // The new level waits for the member, which in a cluster keeps its replicas for an hour.
+      const others = fleet.without(fleet.replicas[0] as Place);
+      await reopen(others, contents, "SIGKILL", LEVELS[PREVIOUS]);
+    },
+  );
+
+  test.each(byTier<Kind[]>({ all: ["single"], long: ["single", ...KINDS] }))(
+    "a %s deployment open whole after every release in turn",
+    async (kind) => {
+      const fleet = fleetFor(kind, "0.1");
+      const contents = new Contents();
+      for (const [version, signal] of singles) {
+        await fleet.startAll(commandOf(version));
+        await fleet.untilLevel(LEVELS[version]);
+        await contents.add(fleet, version);
+        await fleet.stopAll(signal);
+      }
       await reopen(fleet, contents);
-      const env = { DATA_DIR: newDirectory() };
-      await fleet.restart(fleet.place("controller"), KVNODE_COMMAND, { env });
-    });
-  });
-
-  test.if(version !== "0.1")("is restored from its backup", async () => {
-    const [old, fresh] = [fleetFor("group", version), fleetFor("group", OLDEST_PEER, "in memory")];
-    const file = `${newDirectory()}/old.kvbackup`;
-    await Contents.writtenBy(version, old);
-    const args = ["backup", file, "--node", (await old.leader()).url];
-    expect(await runKvnode(args, { command: commandOf(version) })).toMatchObject({ code: 0 });
-    await old.killAll();
-    await fresh.startAll(KVNODE_COMMAND);
-    const leader = await fresh.leader();
-    expect(await runKvnode(["restore", file, "--node", leader.url])).toMatchObject({ code: 0 });
-    await checkRestored(version, leader, "sample0");
-    if (hasMembers) await expectConsumable(leader, "{sample0}stream");
-  });
+    },
+    UPGRADE_MS,
+  );
 });
 
 describe.if(isAvailable && LONG_SUITE)("with old commands", () => {
@@ -137,26 +151,5 @@ describe.if(isAvailable && LONG_SUITE)("with old commands", () => {
       expect((await call("GET", `${after.worker(4)}/kv/${key}`)).body.value).toBe(key);
     }
     expect((await after.stop("SIGINT")).code).toBe(0);
-  });
-
-  test("0.5 accepts a new backup unless it has field TTLs", async () => {
-    const fleet = fleetFor("group", OLDEST_PEER, "in memory");
-    await fleet.startAll(KVNODE_COMMAND);
-    const { url, redisPort } = await fleet.leader();
-    using wire = new Wire(redisPort);
-    const backupAfter = async (line: string) => {
-      await wire.ask(line);
-      return (await fetch(`${url}/backup`)).text();
-    };
-    const plain = await backupAfter("HSET h a 1 b 2");
-    const timed = await backupAfter("HEXPIRE h 900 FIELDS 1 a");
-    // The first TTL may also be set after a backup has declared its format.
-    const [, body = "", end = ""] = /^(.*\n)(.+)\n$/s.exec(timed.replace(":3,", ":2,")) ?? [];
-    const sha256 = createHash("sha256").update(body).digest("hex");
-    const late = `${body}${JSON.stringify({ ...JSON.parse(end), sha256 })}\n`;
-    const verify = async (stdin: string, command = commandOf("0.5")) =>
-      (await runKvnode(["restore", "--verify", "-"], { command, stdin })).code;
-    const codes = [verify(plain), verify(timed), verify(late), verify(late, KVNODE_COMMAND)];
-    expect(await Promise.all(codes)).toEqual([0, 2, 2, 0]);
   });
 });

@@ -1,7 +1,7 @@
 /** Real nodes join by themselves, and return on their old directories. */
 import { expect, test } from "bun:test";
 import { Wire } from "../../redis/wire.ts";
-import type { GroupNode } from "../../support/processes/kvnode-process.ts";
+import { AS_REDIS_SERVER, type GroupNode } from "../../support/processes/kvnode-process.ts";
 import { type Env, processFleet } from "../../support/processes/process-fleet.ts";
 import { LONG_SUITE } from "../../support/runner/tier.ts";
 import { waitUntil } from "../../support/runner/wait-until.ts";
@@ -59,6 +59,19 @@ test.if(LONG_SUITE)("no write fails from 3 to 5 to 3 to 5 members on old directo
   let keys = 0;
   for (const each of writers) keys += await each.stop();
   expect(await group.converged()).toBe(keys);
+});
+
+test.if(LONG_SUITE)("a removed member returns under kvnode redis-server", async () => {
+  const group = await createGroup(1, AS_REDIS_SERVER);
+  const [, removed] = (await joinTwo(group)) as [GroupNode, GroupNode];
+  await group.ask(await group.leader(), "PUT", "/kv/price", { value: "old" });
+  await group.remove(removed);
+  await removed.untilPrinted("member.removed");
+  await removed.stop();
+  await group.ask(await group.leader(), "PUT", "/kv/price", { value: "new" });
+  group.expectMember(group.start(removed));
+  await group.settled();
+  expect(await group.converged()).toBe(1);
 });
 
 test.if(LONG_SUITE)("a removed process that is added again serves subscribers", async () => {

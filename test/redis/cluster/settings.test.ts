@@ -1,25 +1,14 @@
 /** The values of REDIS_DISCOVERY: wrong ones, `none`, and those that differ within a group. */
 import { describe, expect, test } from "bun:test";
-import { Cluster } from "ioredis";
 import { refusalOf } from "../../support/processes/beside-files.ts";
 import { freePort, freePorts, HOST } from "../../support/processes/free-port.ts";
-import {
-  type GroupNode,
-  KVNODE_COMMAND,
-  runKvnode,
-} from "../../support/processes/kvnode-process.ts";
+import { type GroupNode, runKvnode } from "../../support/processes/kvnode-process.ts";
 import { startLocalCluster } from "../../support/processes/local-cluster.ts";
-import { waitUntil } from "../../support/runner/wait-until.ts";
-import { commandOf, useReleases } from "../../upgrade/releases.ts";
-import { dial, portOf, redisNodes } from "../nodes.ts";
+import { dial, redisNodes } from "../nodes.ts";
 import { bulk, OK } from "../wire.ts";
-import { cutFrom, SETTINGS } from "./failover-group.ts";
 import { AS_CLUSTER, untilListed } from "./shards.ts";
 
 const { nodes, directory } = redisNodes();
-/** The last release without the setting. */
-const WITHOUT = "1.0.0-rc.1";
-const hasRelease = useReleases([WITHOUT]);
 nodes.endWith("each test");
 
 async function ask(node: GroupNode, ...lines: string[]): Promise<string[]> {
@@ -83,60 +72,12 @@ test("with `none`, a leader is no sentinel, and names no replica", async () => {
   expect(info).toMatch(/redis_mode:standalone.*connected_slaves:1\r\nmaster_repl_offset/s);
 });
 
-describe.if(hasRelease)(`beside ${WITHOUT},`, () => {
-  test("the default value changes no reply", async () => {
-    const current = await nodes.alone();
-    nodes.command = commandOf(WITHOUT);
-    const old = await nodes.alone().finally(() => (nodes.command = KVNODE_COMMAND));
-    const lines = [
-      ...["CLUSTER", "CLUSTER SLOTS", "CLUSTER HELP", "CLUSTER KEYSLOT a", "ASKING", "READONLY"],
-      ...["COMMAND INFO cluster asking sentinel", "COMMAND DOCS cluster asking sentinel"],
-      ...["COMMAND LIST FILTERBY PATTERN cluster*", "CONFIG GET cluster*"],
-      ...["INFO cluster replication", "ROLE", "SENTINEL get-master-addr-by-name mymaster"],
-      ...["SENTINEL masters", "SENTINEL sentinels mymaster", "SENTINEL HELP", "HELLO 3"],
-    ];
-    const repliesOf = async (node: GroupNode) =>
-      (await ask(node, ...lines)).map((reply) =>
-        reply
-          .replaceAll(`${portOf(node)}`, "PORT")
-          .replaceAll(/[\da-f]{40}|(?<=id\r\n:|epoch\r\n\$\d+\r\n)\d+/g, "ID"),
-      );
-    expect(await repliesOf(current)).toEqual(await repliesOf(old));
-  });
-
-  test("members with different values lose nothing, and status names them", async () => {
-    const group = await nodes.group((at) => {
-      nodes.command = at === 0 ? commandOf(WITHOUT) : KVNODE_COMMAND;
-      return { ...AS_CLUSTER, ...(at === 2 && { REDIS_DISCOVERY: "none" }) };
-    });
-    await nodes.upgraded(...group);
-    for (const node of group) await ask(node, "INCR count");
-    for (const node of group) expect(await ask(node, "GET count")).toEqual([bulk("3")]);
-    const { stderr } = await runKvnode(["status", "--node", group[1].url]);
-    expect(stderr).toContain("REDIS_DISCOVERY: sentinel at node1; cluster at node2; none at node3");
-    expect(stderr).not.toContain("no Redis port");
-  });
-
-  test("cluster clients avoid an old leader, which would keep them when cut off", async () => {
-    const [old, ...others] = await nodes.group((at) => {
-      nodes.command = at === 0 ? commandOf(WITHOUT) : KVNODE_COMMAND;
-      return { ...SETTINGS, ...AS_CLUSTER };
-    });
-    await nodes.upgraded(old, ...others);
-    expect(await nodes.leaderAmong([old, ...others])).toBe(old);
-    for (const node of others) {
-      const slotsOf = async () => (await ask(node, "CLUSTER SLOTS")).find((it) => it[0] === "*");
-      const slots = await waitUntil(slotsOf, { what: "an owner of the slots" });
-      expect(slots).not.toContain(`:${portOf(old)}\r\n`);
-    }
-    const client = new Cluster(others.map((node) => ({ host: HOST, port: portOf(node) })));
-    using _ = { [Symbol.dispose]: () => client.disconnect() };
-    await client.on("error", () => {}).set("key", "before");
-
-    old.setLinkRules(others.map(cutFrom));
-    for (const node of others) node.setLinkRules([cutFrom(old)]);
-    expect(await runKvnode(["promote", "--node", others[0].url])).toMatchObject({ code: 0 });
-    expect(await ask(others[0], "SET key after")).toEqual([OK]);
-    await waitUntil(async () => (await client.get("key")) === "after", { what: "the new value" });
-  });
+test("members with different values lose nothing, and status names them", async () => {
+  const values = ["sentinel", "cluster", "none"];
+  const group = await nodes.group((at) => ({ ...AS_CLUSTER, REDIS_DISCOVERY: `${values[at]}` }));
+  for (const node of group) await ask(node, "INCR count");
+  for (const node of group) expect(await ask(node, "GET count")).toEqual([bulk("3")]);
+  const { stderr } = await runKvnode(["status", "--node", group[1].url]);
+  expect(stderr).toContain("REDIS_DISCOVERY: sentinel at node1; cluster at node2; none at node3");
+  expect(stderr).not.toContain("no Redis port");
 });

@@ -9,7 +9,7 @@ import { hasReference, REFERENCES } from "../../support/processes/references.ts"
 import { has } from "../../support/runner/needs.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../support/runner/temporary-directory.ts";
 import { byTier, LONG_SUITE } from "../../support/runner/tier.ts";
-import { commandOf, SAME_LEVEL, useReleases } from "../../upgrade/releases.ts";
+import { commandOf, PREVIOUS, useReleases } from "../../upgrade/releases.ts";
 import { start } from "./in-process.ts";
 
 const newDirectory = temporaryDirectories(FAST_ROOT);
@@ -50,7 +50,7 @@ test("the directive and CONFIG SET decide whether the next save is compressed", 
   await expect(node.ask("CONFIG SET rdbcompression maybe")).rejects.toThrow("'yes' or 'no'");
 });
 
-describe.if(LONG_SUITE && useReleases(SAME_LEVEL))("a compressed save", () => {
+describe.if(LONG_SUITE && useReleases([PREVIOUS]))("a compressed save", () => {
   const servers = [
     {
       name: "the system's Redis",
@@ -62,11 +62,11 @@ describe.if(LONG_SUITE && useReleases(SAME_LEVEL))("a compressed save", () => {
       optionsOf: () => ({ program: REFERENCES[name].program }),
       isPresent: hasReference(name),
     })),
-    ...SAME_LEVEL.map((version) => ({
-      name: `release ${version}`,
-      optionsOf: () => ({ command: commandOf(version) }),
+    {
+      name: `release ${PREVIOUS}`,
+      optionsOf: () => ({ command: commandOf(PREVIOUS) }),
       isPresent: true,
-    })),
+    },
   ];
 
   test.each(servers.filter((it) => it.isPresent))("is loaded by $name", async ({ optionsOf }) => {

@@ -18,7 +18,6 @@ import {
   underRedisServer,
 } from "../../upgrade/deployments.ts";
 import type { Fleet, Place } from "../../upgrade/fleet.ts";
-import { LEVELS, PREVIOUS } from "../../upgrade/releases.ts";
 import { type Line, Wire } from "../wire.ts";
 import { Clocks } from "./clocks.ts";
 import { MIB, PERSISTENCE, type Setup, VOLUME_BYTES } from "./setup.ts";
@@ -164,7 +163,7 @@ export class Servers implements AsyncDisposable {
   /** All nodes must be running. It also finds the leader. */
   async untilReady(): Promise<void> {
     await this.#fleet.untilReady();
-    await this.#fleet.untilLevel(LEVELS[PREVIOUS]);
+    await this.#fleet.untilUpgraded();
     const leader = await this.#fleet.leader();
     this.#nodes = [leader, ...this.#fleet.without(leader).places];
   }
