@@ -5,7 +5,7 @@ debian_packages=(
   chromium curl etcd-client etcd-server faketime firefox-esr gcc iproute2 nftables openssl
   php-cli php-predis php-redis php-symfony-event-dispatcher php-symfony-redis-messenger
   php-symfony-service-contracts procps prometheus-redis-exporter python3-redis
-  redis-server ruby-activesupport ruby-redis ruby-sidekiq spin systemd tini zip zsh zstd
+  redis-server ruby-activesupport ruby-redis ruby-sidekiq spin strace systemd tini zip zsh zstd
 )
 tools_for="${1:-test:long}"
 # Only test/deploy and test/package/processors.test.ts need these, and they are in the long tier.

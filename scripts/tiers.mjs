@@ -209,6 +209,7 @@ export const EXTENDED = [
   "test/unit/core/storage/snapshot-files.test.ts",
   "test/unit/server/redis-files/compression.test.ts",
   "test/unit/server/redis-files/lzf.test.ts",
+  "test/upgrade/backups.test.ts",
   "test/upgrade/changed-files.test.ts",
   "test/upgrade/clocks.test.ts",
   "test/upgrade/first-start.test.ts",
@@ -216,6 +217,7 @@ export const EXTENDED = [
   "test/upgrade/only-copy.test.ts",
   "test/upgrade/redis-server.test.ts",
   "test/upgrade/rolling.test.ts",
+  "test/upgrade/states.test.ts",
   "test/upgrade/stored-data.test.ts",
   "test/upgrade/way-back.test.ts",
 ];

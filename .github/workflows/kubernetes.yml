@@ -26,12 +26,14 @@ jobs:
           cluster_name: kvnode
           config: test/kubernetes/kind.yaml
       - run: docker build --tag kvnode:test --tag kvnode:next .
-      - name: Build 1.0.0-rc.1, to upgrade from
-        run: git worktree add ../kvnode-rc1 fbaf4474 && docker build --tag kvnode:rc1 ../kvnode-rc1
-      - run: kind load docker-image kvnode:test kvnode:next kvnode:rc1 --name kvnode
+      - name: Build 1.0.0-rc.2, to upgrade from
+        run: |
+          git worktree add ../kvnode-previous 31da1d44f
+          docker build --tag kvnode:previous ../kvnode-previous
+      - run: kind load docker-image kvnode:test kvnode:next kvnode:previous --name kvnode
       - name: Run the scenarios, and show their table in the summary
         shell: bash
         run: >-
           npm run --silent test:kubernetes -- --context kind-kvnode --image kvnode:test --next-tag next
-          --previous-chart ../kvnode-rc1/deploy/helm/kvnode --previous-tag rc1
+          --previous-chart ../kvnode-previous/deploy/helm/kvnode --previous-tag previous
           | tee --append "$GITHUB_STEP_SUMMARY"

@@ -7,7 +7,7 @@ test.each([
   ["--context test", "Name the image"],
   ["--context test --image localhost:5000/kvnode", "a name and a tag"],
   ["--context test --image kvnode:test --only everything", "Allowed choices are previous"],
-  ["--context test --image kvnode:test --previous-tag rc1", "with --previous-chart"],
+  ["--context test --image kvnode:test --previous-tag previous", "with --previous-chart"],
 ])("test:kubernetes refuses %s", (args, sentence) => {
   expect(() => readOptions(args.split(" "))).toThrow(sentence);
 });

@@ -30,7 +30,7 @@ export function readOptions(args: readonly string[]): Options | undefined {
     .option("--context <name>", "the cluster's context in your kubeconfig (required)")
     .option("--image <name:tag>", "a kvnode image that the cluster can run (required)", parseImage)
     .option("--next-tag <tag>", "the tag to upgrade to (default: change only a setting)")
-    .option("--previous-chart <path>", "the chart of 1.0.0-rc.1, to upgrade from")
+    .option("--previous-chart <path>", "the chart of the last release, to upgrade from")
     .option("--previous-tag <tag>", "the tag of that release's image")
     .addOption(new Option("--only <names...>", "run only these scenarios").choices(names))
     .option("--keep", "do not delete the namespace at the end");
@@ -53,8 +53,8 @@ function readPrevious(options: PreviousFlags & Pick<Options, "only">): Pick<Opti
   if (only?.includes("previous") === false) return {};
   if (previousChart && tag) return { previous: { chart: resolve(previousChart), tag } };
   throw new UsageError(
-    "Name the chart and image of 1.0.0-rc.1 with --previous-chart and --previous-tag, or select " +
-      "other scenarios with --only.",
+    "Name the chart and image of the last release with --previous-chart and --previous-tag, or " +
+      "select other scenarios with --only.",
   );
 }
 

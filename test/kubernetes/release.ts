@@ -15,7 +15,7 @@ export interface Image {
   readonly tag: string;
 }
 
-/** The chart and image tag of 1.0.0-rc.1. */
+/** The chart and image tag of the last release. */
 export interface Previous {
   readonly chart: string;
   readonly tag: string;

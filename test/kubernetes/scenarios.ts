@@ -3,6 +3,8 @@ import assert from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { FEATURE_LEVEL_MAX } from "#core/contracts/protocol/protocol.ts";
+import { RELEASES } from "../../bench/guard/releases.ts";
 import { runKvnode } from "../support/processes/kvnode-process.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
 import { type Cluster, isReady, outputOf, type Pod } from "./cluster.ts";
@@ -21,7 +23,7 @@ import { Writers } from "./writers.ts";
 
 /** How long to watch for something that must not happen. A good pod is ready far sooner. */
 const WATCH_MS = 20_000;
-const PREVIOUS_VERSION = /1\.0\.0-rc\.1\b/;
+const PREVIOUS = Object.keys(RELEASES).at(-1);
 
 export interface Scenario {
   /** For `--only`. The scenarios of one name depend on each other. */
@@ -33,9 +35,8 @@ export interface Scenario {
 }
 
 export const SCENARIOS: readonly Scenario[] = [
-  { name: "previous", title: "upgrade from 1.0.0-rc.1", run: leavePrevious("--reuse-values") },
-  { name: "previous", title: "roll back to 1.0.0-rc.1", run: returnToPrevious },
-  { name: "previous", title: "upgrade from 1.0.0-rc.1 again", run: leavePrevious() },
+  { name: "previous", title: "upgrade from the last release", run: leavePrevious },
+  { name: "previous", title: "a rollback to it, and its rollback", run: returnToPrevious },
   { name: "upgrade", title: "upgrade", run: upgrade },
   { name: "upgrade", title: "add cluster clients in another namespace", run: addClusterClients },
   { name: "upgrade", title: "roll back", run: ({ release }) => release.rollback() },
@@ -67,16 +68,30 @@ function resizeTo(count: number): Scenario["run"] {
   return ({ release }) => release.resize(count);
 }
 
-function leavePrevious(...flags: string[]): Scenario["run"] {
-  return async ({ release, image }) => {
-    await release.upgrade(`--set-string=image.tag=${image.tag}`, ...flags);
-    assert.doesNotMatch(await release.kvnode("--version"), PREVIOUS_VERSION);
+async function leavePrevious({ release, image }: Stage): Promise<void> {
+  assert.equal((await release.kvnode("--version")).trim(), PREVIOUS);
+  await release.upgrade(`--set-string=image.tag=${image.tag}`, "--reuse-values");
+  const hasRisen = async () => {
+    const status = await release.kvnode("status", "--json");
+    const levels = new Set(status.match(/(?<="featureLevel": ?)\d+/g));
+    assert.deepEqual([...levels], [String(FEATURE_LEVEL_MAX)]);
+    return true;
   };
+  await waitUntil(hasRisen, { ...PATIENTLY, what: "the feature level to rise" });
 }
 
-async function returnToPrevious({ release }: Stage): Promise<void> {
+/** The last release refuses the first volume that it gets, which stops the rollback there. */
+async function returnToPrevious({ cluster, release }: Stage): Promise<void> {
+  const before = await release.podIds();
+  await cluster.helm(["rollback", release.name]);
+  const hasRefused = async () => {
+    const [container] = (await release.pods())[2]?.status.containerStatuses ?? [];
+    return container?.lastState.terminated?.exitCode === 2;
+  };
+  await waitUntil(hasRefused, { ...PATIENTLY, what: "the last pod to refuse its volume" });
+  assert.deepEqual((await release.pods()).map(isReady), [true, true, false]);
   await release.rollback();
-  assert.match(await release.kvnode("--version"), PREVIOUS_VERSION);
+  assert.deepEqual((await release.podIds()).slice(0, 2), before.slice(0, 2));
 }
 
 /** The next step needs these values. */

@@ -103,7 +103,7 @@ describe.if(isAvailable && LONG_SUITE)("release", () => {
     const atMs = await write(node);
     clock.setOffset(-HOUR_MS);
     const settings = { ROLE: "follower", PORT: portOf(peer), DATA_DIR: newDirectory() };
-    const follower = startKvnode(["serve"], { env: settings, command: commandOf(version) });
+    const follower = startKvnode(["serve"], { env: settings, command: commandOf(PREVIOUS) });
     try {
       await follower.until(() => follower.stdout().includes("node.started"));
       const added = await runKvnode(["member", "add", peer, "--node", address]);

@@ -131,11 +131,10 @@ async function expectRefused(fleet: Fleet, creator: Release): Promise<void> {
 
 describe.if(isAvailable)("the last release refuses, and leaves untouched,", () => {
   const CREATORS: Release[] = [PREVIOUS, "this build"];
-  const cases = DEPLOYMENTS.flatMap(([name, fleetOf], at) =>
-    CREATORS.filter((_, index) => LONG_SUITE || index === at % 2).map(
-      (creator) => [name, creator, fleetOf] as const,
-    ),
-  );
+  const cases = DEPLOYMENTS.flatMap(([name, fleetOf], at) => {
+    const creators = byTier({ all: [CREATORS[at % 2] as Release], long: CREATORS });
+    return creators.map((creator) => [name, creator, fleetOf] as const);
+  });
 
   test.each(cases)("the directories of %s that %s has created", (_, creator, fleetOf) =>
     expectRefused(fleetOf(), creator),
