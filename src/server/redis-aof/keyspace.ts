@@ -1,8 +1,7 @@
 /**
- * Holds the keys of a replay within bounded memory; see DESIGN.md. A key is in one of three places.
- * It may be a plain JavaScript value. It may be in the scratch replica, a private replica on which
- * the real commands run. Or it may be in the spill, a temporary file with the key's records and the
- * commands that were deferred since.
+ * Holds the keys of a replay within bounded memory; see DESIGN.md. A key is either in the scratch
+ * replica, a private replica on which the real commands run, or in the spill, a temporary file with
+ * the key's records and the commands that were deferred since.
  */
 import { KvError } from "#base/errors.ts";
 import { runAtOnce } from "#base/scheduling/time-slice.ts";
@@ -27,7 +26,6 @@ import {
   withoutPlaceholders,
   withShortKeys,
 } from "./placeholders.ts";
-import { PlainKeys } from "./plain/keys.ts";
 import { type Call, Scratch, type ValueRecord } from "./scratch.ts";
 import { Spill } from "./spill.ts";
 
@@ -56,7 +54,6 @@ export interface Command extends Place {
 export class Keyspace {
   readonly #options: KeyspaceOptions;
   readonly #sessions: readonly Session[];
-  readonly #plain: PlainKeys;
   #scratch: Scratch;
   #spill: Spill<ValueRecord | Command> | undefined;
   #hasPlaceholders = false;
@@ -71,8 +68,6 @@ export class Keyspace {
   constructor(options: KeyspaceOptions) {
     this.#options = options;
     this.#scratch = new Scratch(options.nowMs);
-    const mayBeElsewhere = (key: string) => this.#spill?.mayHave(key) || this.#scratch.has(key);
-    this.#plain = new PlainKeys(options, mayBeElsewhere);
     this.#bytesMax = options.memoryBytes;
     const server = { maxValueBytes: options.stringBytesMax, counts: new Counts(), service: {} };
     const session = { protocol: 2, token: undefined, server } as const;
@@ -84,10 +79,8 @@ export class Keyspace {
    */
   add(record: ValueRecord | UnsupportedRecord): void {
     this.#isWithinKey = record.kind === "members" && !record.isLast;
-    if (record.kind !== "unsupported" && this.#plain.load(record)) return;
     const key = shortKey(record.key ?? "");
-    const stored = toKey(key, { database: record.db });
-    if (!this.#takePlain([stored])) runAtOnce(this.#take(stored));
+    runAtOnce(this.#take(toKey(key, { database: record.db })));
     if (record.kind === "unsupported") {
       this.#hasPlaceholders = true;
       this.#scratch.load({ ...record, kind: "string", key, value: placeholderFor(record) });
@@ -100,10 +93,7 @@ export class Keyspace {
    */
   run(command: Command, isInScript = false): Reply {
     const call = this.#callOf(command);
-    if (!isInScript && this.#plain.run(call.command.typed, command.args, command.db)) return OK;
     const keys = keysIn(call);
-    // A script can list all keys, as with KEYS, so it needs every plain key in the scratch replica.
-    this.#takePlain(isInScript ? this.#plain.keys() : keys);
     if (isInScript) {
       runAtOnce(this.#fetch(keys));
       // Other commands could expose a placeholder for an unsupported value to the script.
@@ -136,7 +126,6 @@ export class Keyspace {
   }
 
   flush(db: number): void {
-    this.#plain.flush(db);
     this.#scratch.flush(db);
     this.#spill?.flush(db);
   }
@@ -151,7 +140,6 @@ export class Keyspace {
 
   /** Yields the final state of all keys. Call it only after `finish`. */
   *records(): Generator<ValueRecord | UnsupportedRecord> {
-    yield* this.#plain.records();
     yield* withoutPlaceholders(this.#scratch.records());
     yield* withoutPlaceholders((this.#spill?.items() ?? []) as Iterable<ValueRecord>);
   }
@@ -220,17 +208,6 @@ export class Keyspace {
   readonly #mayBeSpilled = (key: string): boolean =>
     this.#spill?.mayHave(key) === true && !this.#scratch.has(key);
 
-  /**
-   * Moves any of these keys that are plain values to the scratch replica. Returns whether any was.
-   */
-  #takePlain(keys: Iterable<string>): boolean {
-    const bytesBefore = this.#plain.bytes;
-    for (const key of keys) {
-      for (const record of this.#plain.take(key) ?? []) this.#scratch.load(record);
-    }
-    return this.#plain.bytes < bytesBefore;
-  }
-
   /** Moves the key from the spill into the scratch replica. Returns whether it was there. */
   *#take(key: string): Generator<undefined, boolean> {
     let isFound = false;
@@ -265,8 +242,7 @@ export class Keyspace {
 
   /** Like `#fetch`, for keys that a command discovers as it runs, as SORT does with patterns. */
   readonly #fetchFound = (keys: ReadonlySet<string>): boolean => {
-    const wasPlain = this.#takePlain(keys);
-    const isFound = runAtOnce(this.#fetch(keys)) || wasPlain;
+    const isFound = runAtOnce(this.#fetch(keys));
     this.#refusePlaceholders(keys);
     return isFound;
   };
@@ -283,12 +259,8 @@ export class Keyspace {
     this.#fetched.set(key, room);
   }
 
-  /**
-   * Whether the scratch replica must be spilled to disk. Keys held as plain values can't be
-   * spilled. Only half of their size counts, so that some memory is always left for the replica.
-   */
   get #isFull(): boolean {
-    return !this.#isWithinKey && this.#scratch.bytes + this.#plain.bytes / 2 > this.#bytesMax;
+    return !this.#isWithinKey && this.#scratch.bytes > this.#bytesMax;
   }
 
   *#spillAll(): Generator<undefined> {
