@@ -1,8 +1,8 @@
 /** `npm run bench`: write latency by quorum, and whether the replicas match the leader. */
 import { join } from "node:path";
 import { FOLLOWERS_MAX, parseAddress, parseAddressList } from "#server/config/address.ts";
+import { DELAY_MS_MAX } from "#server/config/limits.ts";
 import { parseDelay } from "#server/config/setting.ts";
-import { DELAY_MS_MAX } from "#server/config/table.ts";
 import { Group } from "../cluster/group.ts";
 import { Lab } from "../cluster/lab.ts";
 import { nodeCommand } from "../cluster/processes.ts";

@@ -6,7 +6,9 @@ import { posix } from "node:path";
 import { attempt } from "#base/attempt.ts";
 import { minOf } from "#base/structures/arrays.ts";
 import { roundBytes } from "#base/text/bytes.ts";
-import { MEMORY_BYTES_MIN, type Parsed, SETTINGS } from "./table.ts";
+import { MEMORY_BYTES_MIN } from "./limits.ts";
+import { SETTINGS } from "./table.ts";
+import type { Parsed } from "./values.ts";
 
 const MIB = 1024 ** 2;
 /**

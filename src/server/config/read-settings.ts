@@ -6,20 +6,15 @@
 import { named } from "#base/text/terms.ts";
 import { defaultAddress, whyMisleading } from "./address.ts";
 import { cleanValue, suspiciousCharacterHint, trimAll } from "./clean-value.ts";
+import { flagOf } from "./flags.ts";
 import { misspelledVariables } from "./misspelled.ts";
 import { httpOnRedisPort, redisVariables } from "./redis-habits.ts";
 import { resolveSettings } from "./resolve.ts";
 import { type Setting, showValue } from "./row.ts";
 import { type Environment, NotAllowed, quoteGiven, SettingError } from "./setting.ts";
 import type { CommonSettings, GroupNodeSettings, Resolved, Settings } from "./settings.ts";
-import {
-  concerns,
-  flagOf,
-  type Parsed,
-  SETTINGS,
-  type SettingName,
-  settingNames,
-} from "./table.ts";
+import { concerns, SETTINGS, type SettingName, settingNames } from "./table.ts";
+import type { Parsed } from "./values.ts";
 
 export interface SettingSources {
   readonly env: Environment;

@@ -24,7 +24,8 @@ import type {
   Settings,
   WorkerSettings,
 } from "./settings.ts";
-import { type Parsed, SETTINGS, type SettingName, type SettingsOf, settingsOf } from "./table.ts";
+import { SETTINGS, type SettingName } from "./table.ts";
+import { type Parsed, type SettingsOf, settingsOf } from "./values.ts";
 
 /**
  * The default write quorum of a partition. It counts replicas including the primary, whereas a

@@ -7,7 +7,7 @@ import { parseSecrets } from "./paths.ts";
 import type { Role } from "./row.ts";
 import { NotAllowed, SettingError } from "./setting.ts";
 import type { CommonSettings, SecuritySettings, User } from "./settings.ts";
-import type { Parsed } from "./table.ts";
+import type { Parsed } from "./values.ts";
 
 /**
  * The least length of a safe peer secret. An attacker who has captured one handshake can

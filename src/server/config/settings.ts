@@ -6,7 +6,8 @@
 import type { TlsPolicy } from "#base/endpoints/tls-policy.ts";
 import type { EtcdSettings } from "./controller-store.ts";
 import type { Role } from "./row.ts";
-import type { SettingName, SettingsOf } from "./table.ts";
+import type { SettingName } from "./table.ts";
+import type { SettingsOf } from "./values.ts";
 
 export type Settings = GroupNodeSettings | WorkerSettings | ControllerSettings;
 

@@ -7,7 +7,7 @@
 import { VALUE_BYTES_MAX } from "#base/encoding/value-bytes.ts";
 import { DISCOVERY_MODES } from "#base/keyspace/discovery-modes.ts";
 import { adviceForPolicy, EVICTION_POLICIES } from "#base/keyspace/eviction.ts";
-import { formatBytes, readBytes } from "#base/text/bytes.ts";
+import { formatBytes } from "#base/text/bytes.ts";
 import {
   FOLLOWERS_MAX,
   parseAddress,
@@ -19,6 +19,13 @@ import {
 } from "./address.ts";
 import { withoutQuotes } from "./clean-value.ts";
 import { ETCD_URLS } from "./controller-store.ts";
+import {
+  DELAY_MS_MAX,
+  PARTITIONS_MAX,
+  parseMaxMemory,
+  REPLICAS_MAX,
+  SCRIPT_MS_MAX,
+} from "./limits.ts";
 import { parsePassword, parseSecrets } from "./paths.ts";
 import {
   addresses,
@@ -44,51 +51,12 @@ import {
   size,
   timeout,
 } from "./row.ts";
-import {
-  NotAllowed,
-  parseChoice,
-  parseDatabases,
-  parseEvents,
-  parseName,
-  parsePort,
-  parseSize,
-} from "./setting.ts";
-
-/**
- * The highest SCRIPT_TIMEOUT. Nodes keep the link to a silent peer open for much longer than this
- * if the peer has reported being busy.
- */
-export const SCRIPT_MS_MAX = 60_000;
+import { parseChoice, parseDatabases, parseEvents, parseName, parsePort } from "./setting.ts";
 
 const BY_FIRST_WORKER = "set by the first worker";
 
 const KIB = 1024;
 const MIB = 1024 ** 2;
-
-/** The lowest MAX_MEMORY: what a busy process needs without data, plus a little room for data. */
-export const MEMORY_BYTES_MIN = 128 * MIB;
-
-function parseMaxMemory(text: string): number {
-  const bytes = readBytes(text);
-  if (bytes !== undefined && bytes < MEMORY_BYTES_MIN) {
-    throw new NotAllowed(
-      `a node needs at least ${formatBytes(MEMORY_BYTES_MIN)}; write a size such as 2GiB (a bare ` +
-        "number is bytes), or leave it unset",
-    );
-  }
-  return parseSize(MEMORY_BYTES_MIN, 65_536 * 1024 * MIB)(text);
-}
-
-export const DELAY_MS_MAX = 60_000;
-
-/**
- * The most partitions a cluster may have. Each costs memory on every worker and a row on the
- * controller. With 1,000 workers, this still gives 65 per worker.
- */
-export const PARTITIONS_MAX = 65_536;
-
-/** A primary plus the maximum number of followers. */
-export const REPLICAS_MAX = FOLLOWERS_MAX + 1;
 
 /** The roles that hold a replica and therefore have links. */
 const REPLICA_ROLES = [...GROUP_ROLES, "worker"] as const;
@@ -555,35 +523,6 @@ export const SETTINGS = {
 
 export type SettingName = keyof typeof SETTINGS;
 
-type Rows = typeof SETTINGS;
-type ValueOf<Name extends SettingName> = ReturnType<Rows[Name]["parse"]>;
-
-/** The values that were set explicitly, before defaults and cross-setting checks. */
-export type Parsed = { -readonly [Name in SettingName]?: ValueOf<Name> };
-
-/** A row's field, if the row applies to all of these roles. */
-type FieldOf<Row, Roles> = Row extends { field: infer Field extends string }
-  ? [Roles] extends [Row extends { roles: readonly (infer Own)[] } ? Own : Role]
-    ? Field
-    : never
-  : never;
-
-/** The settings that all of these roles have. A setting without a default may be undefined. */
-export type SettingsOf<Roles extends Role> = {
-  readonly [Name in SettingName as FieldOf<Rows[Name], Roles>]:
-    | ValueOf<Name>
-    | (Rows[Name] extends { default: unknown } ? never : undefined);
-};
-
-/** Returns each setting's given value, or else its default. resolve.ts adds the computed ones. */
-export function settingsOf<Roles extends Role>(role: Roles, parsed: Parsed): SettingsOf<Roles> {
-  const fields = settingNames().flatMap((name) => {
-    const row: Setting = SETTINGS[name];
-    return row.field && concerns(name, role) ? [[row.field, parsed[name] ?? row.default]] : [];
-  });
-  return Object.fromEntries(fields);
-}
-
 export function concerns(name: SettingName, role: Role): boolean {
   const { roles }: Setting = SETTINGS[name];
   return roles === undefined || roles.includes(role);
@@ -591,17 +530,4 @@ export function concerns(name: SettingName, role: Role): boolean {
 
 export function settingNames(): readonly SettingName[] {
   return Object.keys(SETTINGS) as SettingName[];
-}
-
-/** `WRITE_QUORUM` → `--write-quorum`. */
-export function flagOf(variable: string): string {
-  return `--${variable.toLowerCase().replaceAll("_", "-")}`;
-}
-
-/** Converts parsed options to variables: `{ writeQuorum: 3 }` → `{ WRITE_QUORUM: "3" }`. */
-export function variablesOf(options: object): Record<string, string> {
-  const named = Object.entries(options).map(([name, value]) => {
-    return [name.replace(/[A-Z]/g, (letter) => `_${letter}`).toUpperCase(), String(value)];
-  });
-  return Object.fromEntries(named);
 }

@@ -3,16 +3,11 @@
 import { type Command, Option } from "commander";
 import { withHttps } from "#base/endpoints/loopback.ts";
 import { kvnode } from "#base/text/terms.ts";
+import { flagOf, variablesOf } from "#server/config/flags.ts";
 import { type ReadSettings, readSettings } from "#server/config/read-settings.ts";
 import { SettingError } from "#server/config/setting.ts";
 import type { CommonSettings } from "#server/config/settings.ts";
-import {
-  flagOf,
-  SETTINGS,
-  type SettingName,
-  settingNames,
-  variablesOf,
-} from "#server/config/table.ts";
+import { SETTINGS, type SettingName, settingNames } from "#server/config/table.ts";
 import type { OnLinkRules } from "#server/contracts/link-rules.ts";
 import { flagsOf } from "#server/diagnosis/note.ts";
 import { onClosedOutput } from "./io/output.ts";

@@ -4,6 +4,7 @@ import { VALUE_BYTES_MAX } from "#base/encoding/value-bytes.ts";
 import { REDIS_POLICIES } from "#base/keyspace/eviction.ts";
 import { formatBytes, readBytes, roundBytes } from "#base/text/bytes.ts";
 import { dataLimitOf, limitFor } from "#core/replication/resources/memory.ts";
+import { SCRIPT_MS_MAX } from "../../config/limits.ts";
 import {
   type AvailableMemory,
   availableMemory,
@@ -13,7 +14,7 @@ import {
   shortageOf,
   VALUE_SHARE,
 } from "../../config/max-memory.ts";
-import { type Parsed, SCRIPT_MS_MAX } from "../../config/table.ts";
+import type { Parsed } from "../../config/values.ts";
 import type { Values } from "./read.ts";
 import type { Variables } from "./variables.ts";
 

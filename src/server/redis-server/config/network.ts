@@ -8,7 +8,7 @@ import { checkSocketPath } from "../../config/paths.ts";
 import { isStrict, needsPeerSecret, secretsBesidePassword } from "../../config/security.ts";
 import { SettingError } from "../../config/setting.ts";
 import type { GroupNodeSettings, RedisPlace, User } from "../../config/settings.ts";
-import type { Parsed } from "../../config/table.ts";
+import type { Parsed } from "../../config/values.ts";
 import { parseAt, type RedisConfig, type Values } from "./read.ts";
 import { tlsFilesOf } from "./tls.ts";
 import { protectsNoKeys } from "./users.ts";

@@ -7,7 +7,7 @@ import { createSecureContext } from "node:tls";
 import { attempt, succeeds } from "#base/attempt.ts";
 import type { TlsPolicy } from "#base/endpoints/tls-policy.ts";
 import { SettingError } from "../../config/setting.ts";
-import type { Parsed } from "../../config/table.ts";
+import type { Parsed } from "../../config/values.ts";
 import type { RedisConfig } from "./read.ts";
 import { quotePath } from "./syntax.ts";
 import type { Variables } from "./variables.ts";

@@ -1,6 +1,7 @@
 /** Reads from the commander program what a shell can complete. */
 import type { Command, Option } from "commander";
-import { SETTINGS, flagOf as settingFlag, settingNames } from "#server/config/table.ts";
+import { flagOf as settingFlag } from "#server/config/flags.ts";
+import { SETTINGS, settingNames } from "#server/config/table.ts";
 
 /** What may be typed as an argument, or as the value of a flag. */
 export interface Value {
