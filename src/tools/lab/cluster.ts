@@ -22,12 +22,11 @@ import { BLOCKED_PORTS } from "./cluster/blocked-ports.ts";
 import { secureCluster } from "./cluster/cluster-security.ts";
 import { FailoverWatch } from "./cluster/failover-watch.ts";
 import { openGateway } from "./cluster/gateway.ts";
-import { announceLeaders, groupLeaderFinder, untilLed } from "./cluster/group-leader.ts";
-import { planWithController, welcomeWithController } from "./cluster/legacy/controller-failover.ts";
+import { announceLeaders, untilLed } from "./cluster/group-leader.ts";
 import { DEFAULT_FOLLOWERS, planAutoFailover, planGroup, planPartitioned } from "./cluster/plan.ts";
 import { refuseTakenPorts } from "./cluster/ports.ts";
 import { READY_TIMEOUT_MS, RunningCluster } from "./cluster/running-cluster.ts";
-import { type StoredMembers, withStoredSize } from "./cluster/stored-data.ts";
+import { planWithController, type StoredMembers, withStoredSize } from "./cluster/stored-data.ts";
 import {
   printWelcome,
   welcomeToAutoFailover,
@@ -180,13 +179,12 @@ async function cluster(flags: ClusterFlags, parts: ClusterParts): Promise<void> 
   if (advice && !existsSync(plan.nodes[0].env.DATA_DIR ?? "")) printNote(advice);
   const { verbose = false } = flags;
   const running = new RunningCluster(plan, { verbose, breakable: !security.guarded });
-  const watch = hasGateway ? new FailoverWatch(running, groupLeaderFinder(running)) : undefined;
+  const watch = hasGateway ? new FailoverWatch(running) : undefined;
   const gateway = watch && openGateway(running, watch, security, parts.withPathCheck);
   const lab = serveLab(running, parts, security);
-  const isLegacy = flags.autoFailover && !hasGateway;
   try {
     await running.run(async () => {
-      const welcome = await (isLegacy ? welcomeWithController(running) : welcomeTo(running, watch));
+      const welcome = await welcomeTo(running, watch);
       if (welcome !== undefined) printWelcome(running, welcome, lab?.url);
       if (plan.kind === "group") await announceLeaders(running);
     });
@@ -203,8 +201,8 @@ function planOf(given: ClusterFlags, { storedMembers }: ClusterParts, temporary:
   const options = { host, port: port ?? CONTROLLER_PORT, flags, environment: process.env };
   if (given.partitioned) return planPartitioned(options, workers, temporary);
   if (given.autoFailover) {
-    const legacy = planWithController(options);
-    return legacy ?? withStoredSize(planAutoFailover(options, followers), storedMembers);
+    const stored = planWithController(options);
+    return stored ?? withStoredSize(planAutoFailover(options, followers), storedMembers);
   }
   const plan = planGroup({ ...options, port: port ?? LEADER_PORT }, followers);
   return withStoredSize(plan, storedMembers);

@@ -4,44 +4,28 @@ import { colors, printLine } from "../../cli/io/output.ts";
 import { ignoreFailure } from "../../cli/nodes/errors.ts";
 import { NodeClient } from "../../cli/nodes/node-client.ts";
 import type { ChildNode } from "./child-node.ts";
+import { findLeader, type Leadership } from "./group-leader.ts";
 import type { RunningCluster } from "./running-cluster.ts";
 
 const POLL_MS = 100;
 const PROBE = { path: "/kv/kvnode-failover-probe", everyMs: 20, timeoutMs: 5_000 };
 
-export interface Leadership {
-  /** The ID of the leader, if it accepts writes. */
-  readonly leader: string | undefined;
-  /** The ID of the designated leader, even if it is not ready yet. */
-  readonly named: string | undefined;
-  readonly epoch: number | undefined;
-  /** If the known leader is unresponsive, a phrase for when that started. */
-  readonly silentSince: string | undefined;
-  /** A phrase that explains why the known leader was replaced. */
-  readonly why: string;
-}
-
-/** Observes the leadership. `known` is the last leader's ID. Undefined if nothing responded. */
-export type LeaderFinder = (known: string | undefined) => Promise<Leadership | undefined>;
-
 export class FailoverWatch {
   /** The ID of the last known leader. */
   leader: string | undefined;
   readonly #running: RunningCluster;
-  readonly #findLeader: LeaderFinder;
   #probing = false;
   /** The processes that are being watched for an exit. */
   readonly #watched = new Set<ChildNode>();
 
-  constructor(running: RunningCluster, findLeader: LeaderFinder) {
+  constructor(running: RunningCluster) {
     this.#running = running;
-    this.#findLeader = findLeader;
   }
 
   /** Resolves with the ID of the first leader, and keeps watching in the background. */
   async start(): Promise<string | undefined> {
     while (this.leader === undefined && !this.#running.stopping) {
-      this.leader = (await this.#look())?.leader;
+      this.leader = (await this.#look()).leader;
       await Bun.sleep(POLL_MS);
     }
     void this.#watchStatus();
@@ -51,7 +35,7 @@ export class FailoverWatch {
   async #watchStatus(): Promise<void> {
     for (; !this.#running.stopping; await Bun.sleep(POLL_MS)) {
       const now = await this.#look();
-      if (this.#probing || now === undefined || this.leader === undefined) continue;
+      if (this.#probing || this.leader === undefined) continue;
       const { leader = this.leader, silentSince, why } = now;
       if (leader !== this.leader) this.#announce(leader, now, why);
       else if (silentSince !== undefined) await this.#measure(leader, silentSince);
@@ -71,11 +55,10 @@ export class FailoverWatch {
   async #measure(before: string, since: string): Promise<void> {
     this.#probing = true;
     const outage = await this.#probeWrites(before, since);
-    let now: Leadership | undefined;
-    while (now === undefined && !this.#running.stopping) now = await this.#look();
-    // A write was acknowledged, so the designated leader is working even if its status lags behind.
+    const now = await this.#look();
+    const { leader = before } = now;
     // The leader is unchanged if it was only briefly unresponsive, or restarted before a failover.
-    if (now?.named !== undefined && now.named !== before) this.#announce(now.named, now, outage);
+    if (leader !== before && !this.#running.stopping) this.#announce(leader, now, outage);
     this.#probing = false;
   }
 
@@ -122,12 +105,12 @@ export class FailoverWatch {
   /**
    * Looks for the leader. Also starts watching any process that was restarted since the last call.
    */
-  #look(): Promise<Leadership | undefined> {
+  #look(): Promise<Leadership> {
     for (const node of this.#running.workers) {
       if (this.#watched.has(node) || !node.running) continue;
       this.#watched.add(node);
       void this.#watchEnd(node);
     }
-    return this.#findLeader(this.leader);
+    return findLeader(this.#running, this.leader);
   }
 }

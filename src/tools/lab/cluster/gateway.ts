@@ -15,8 +15,8 @@ import { Listeners } from "#base/net/listeners.ts";
 import type { ServerTls } from "#server/security/certificates.ts";
 import type { ChildNode } from "./child-node.ts";
 import type { ClusterSecurity } from "./cluster-security.ts";
+import { answerAsController, type Gateway } from "./controller-api.ts";
 import type { FailoverWatch } from "./failover-watch.ts";
-import { answerAsController, type Gateway } from "./legacy/controller-api.ts";
 import type { RunningCluster } from "./running-cluster.ts";
 
 /** Hop-by-hop headers, which are dropped or recomputed when forwarding. */

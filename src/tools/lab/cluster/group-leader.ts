@@ -8,7 +8,6 @@ import { colors, printLine } from "../../cli/io/output.ts";
 import { ignoreFailure } from "../../cli/nodes/errors.ts";
 import { NodeClient } from "../../cli/nodes/node-client.ts";
 import type { ChildNode } from "./child-node.ts";
-import type { LeaderFinder } from "./failover-watch.ts";
 import type { RunningCluster } from "./running-cluster.ts";
 
 /** The timeout of a status request. A node that takes longer may be frozen or down. */
@@ -26,22 +25,29 @@ export function lookAtGroup(nodes: readonly ChildNode[]): Promise<readonly SeenP
   return Promise.all(nodes.map(async (node) => ({ node, status: await statusOf(node) })));
 }
 
-/** Queries only the known leader for as long as it remains the leader. */
-export function groupLeaderFinder(running: RunningCluster): LeaderFinder {
-  return async (known) => {
-    const before = running.nodes.find(({ plan }) => plan.id === known);
-    const own = before && { node: before, status: await statusOf(before) };
-    const stays = own?.status?.role === "leader";
-    const leader = stays ? own : leaderAmong(await lookAtGroup(running.nodes));
-    const id = leader?.node.plan.id;
-    const silent = own !== undefined && own.status === undefined;
-    return {
-      leader: id,
-      named: id,
-      epoch: leader?.status?.epoch,
-      silentSince: silent && id === undefined ? "its first missed response" : undefined,
-      why: silent ? `${known} is not responding` : "leadership was handed over",
-    };
+export interface Leadership {
+  /** The ID of the leader, if there is one. */
+  readonly leader: string | undefined;
+  readonly epoch: number | undefined;
+  /** If the known leader is unresponsive, a phrase for when that started. */
+  readonly silentSince: string | undefined;
+  /** A phrase that explains why the known leader was replaced. */
+  readonly why: string;
+}
+
+/** Queries only the last leader, whose ID is `known`, for as long as it remains the leader. */
+export async function findLeader(running: RunningCluster, known?: string): Promise<Leadership> {
+  const before = running.nodes.find(({ plan }) => plan.id === known);
+  const own = before && { node: before, status: await statusOf(before) };
+  const stays = own?.status?.role === "leader";
+  const leader = stays ? own : leaderAmong(await lookAtGroup(running.nodes));
+  const id = leader?.node.plan.id;
+  const silent = own !== undefined && own.status === undefined;
+  return {
+    leader: id,
+    epoch: leader?.status?.epoch,
+    silentSince: silent && id === undefined ? "its first missed response" : undefined,
+    why: silent ? `${known} is not responding` : "leadership was handed over",
   };
 }
 

@@ -41,6 +41,6 @@ export function refusalWatch(plan: ClusterPlan, settings: ControllerSettings) {
 }
 
 /** Undefined while the controller is not responding. */
-export async function controllerStatus({ nodes: [{ address }] }: ClusterPlan) {
+async function controllerStatus({ nodes: [{ address }] }: ClusterPlan) {
   return (await readCluster(new NodeClient(address, ASK_TIMEOUT_MS)).catch(ignoreFailure))?.status;
 }

@@ -114,7 +114,7 @@ export function welcomeToAutoFailover(
   };
 }
 
-export function failoverExamples(running: RunningCluster, leader: string, other?: ChildNode) {
+function failoverExamples(running: RunningCluster, leader: string, other?: ChildNode) {
   const leading = running.nodes.find(({ plan }) => plan.id === leader);
   const program = kvnode();
   const at = `--node ${(other ?? leading)?.plan.address}`;
@@ -125,7 +125,7 @@ export function failoverExamples(running: RunningCluster, leader: string, other?
   ];
 }
 
-export function delayOf({ minDelayMs, maxDelayMs }: ClusterPlan["settings"]): string {
+function delayOf({ minDelayMs, maxDelayMs }: ClusterPlan["settings"]): string {
   if (maxDelayMs === 0) return "no simulated delay";
   return `delay ${formatDuration(minDelayMs)} to ${formatDuration(maxDelayMs)}`;
 }

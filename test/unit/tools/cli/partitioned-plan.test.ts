@@ -5,9 +5,9 @@ import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { WorkerSettings } from "#server/config/settings.ts";
-import { planWithController } from "#tools/lab/cluster/legacy/controller-failover.ts";
 import { settingsOf } from "#tools/lab/cluster/node-plan.ts";
 import { planPartitioned } from "#tools/lab/cluster/plan.ts";
+import { planWithController } from "#tools/lab/cluster/stored-data.ts";
 import { commandLine } from "../../../support/in-process/command-line.ts";
 
 type Texts = Readonly<Record<string, string | undefined>>;

@@ -1,6 +1,6 @@
 /**
- * The controller's endpoints at the gateway of a local group, for programs written when a
- * controller had that port. The nodes appear as workers that share one partition.
+ * The controller's endpoints at the gateway of a local group, for the lab's programs that expect a
+ * controller on that port. The nodes appear as workers that share one partition.
  */
 
 import { refusal } from "#base/errors.ts";
@@ -12,9 +12,9 @@ import type {
   WorkerView,
 } from "#core/contracts/api/status.ts";
 import { leaderAmong } from "#server/diagnosis/group.ts";
-import { parseObject } from "../../../client/exchange.ts";
-import type { ChildNode } from "../child-node.ts";
-import { lookAtGroup, type SeenProcess } from "../group-leader.ts";
+import { parseObject } from "../../client/exchange.ts";
+import type { ChildNode } from "./child-node.ts";
+import { lookAtGroup, type SeenProcess } from "./group-leader.ts";
 
 const PROMOTE_MS = 10_000;
 
