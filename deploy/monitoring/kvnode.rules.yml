@@ -206,19 +206,12 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} started from a VM snapshot or an old copy of its data."
           action: "Leave it running, and its leader rebuilds it. Run `kvnode status --node {{ $labels.instance }}` to check for lost writes, and find out what restored it."
-      # The node excuses short-lived certificates and replaced CAs. The second part is for nodes of
-      # older versions, which only log an event every hour.
+      # The node excuses short-lived certificates and replaced CAs.
       - alert: KvnodeCertificateExpiring
-        expr: |
-          (kvnode_certificate_expiry_timestamp_seconds - time() < 14 * 86400 unless kvnode_certificate_expiring == 0)
-          or (
-            increase(kvnode_events_total{event="certificate.expiring"}[70m]) > 0
-            or kvnode_events_total{event="certificate.expiring"} > 0
-              unless ignoring (event) process_start_time_seconds == process_start_time_seconds offset 70m
-          ) unless on (job, instance) kvnode_certificate_expiring
+        expr: kvnode_certificate_expiry_timestamp_seconds - time() < 14 * 86400 unless kvnode_certificate_expiring == 0
         labels: { severity: ticket }
         annotations:
-          summary: "A certificate of {{ $labels.instance }} expires soon or has expired{{ with $labels.file }}: {{ $labels.subject }} in {{ . }}{{ end }}."
+          summary: "A certificate of {{ $labels.instance }} expires soon or has expired: {{ $labels.subject }} in {{ $labels.file }}."
           action: Replace it, or remove it if it is a CA that nothing uses anymore. No restart is needed.
       # A node repeats this event every 10 minutes.
       - alert: KvnodeTokensUnusable

@@ -438,9 +438,6 @@ describe("alerts of a single node", () => {
     const expiring = await holdAfter("certificate.expiring", 0.5);
     await expectAlerts([expiring], ["CertificateExpiring"]);
     await expectChecks([expiring, healthy], [fired([], "now")]);
-    // A node of 0.7 only logs this, here at startup, so Prometheus never sees the counter at 0.
-    const older = [...expiring.scrape].filter(([name]) => !name.startsWith("kvnode_certificate"));
-    await expectAlerts([{ ...expiring, scrape: new Map(older) }], ["CertificateExpiring"]);
   });
 });
 

@@ -190,8 +190,6 @@ describe.if(HAS_HELM && hasLinux("GNU find and flock"))("the chart's CronJob", (
       const { code, files } = await run(volumeWith([30, 31, 32, 33], volume.path), { before });
       expect(code).toBe(137);
       expect(files.filter((name) => name.endsWith(".kvbackup.zst"))).toEqual(filesOf(...kept));
-      // What 1.0.0-rc.1 would prune after a rollback.
-      for (const name of files) expect(name).toMatch(/^\.?kvnode-backup-[0-9]+\.kvbackup\.zst/);
       expect(await run(volume.path)).toMatchObject({ code: 0, files: filesOf(0, 30, 31) });
     });
   });

@@ -203,18 +203,6 @@ describe.if(has("helm"))("the chart", () => {
     expect(await checkAgainst(live, after)).toMatch(sentence);
   });
 
-  test.each([
-    ["1.0.0-rc.1", "LoadBalancer", "", /set service.type=LoadBalancer/],
-    ["1.0.0-rc.1", "LoadBalancer", "service.type=LoadBalancer", /^$/],
-    ["1.0.0-rc.1", "ClusterIP", "service.type=NodePort", /^$/],
-    [version, "LoadBalancer", "", /^$/],
-  ])("keeps a type set by hand: %s with %s, then %j", async (release, type, after, sentence) => {
-    const metadata = { name: "kvnode", labels: { "app.kubernetes.io/version": release } };
-    const service = { apiVersion: "v1", kind: "Service", metadata, spec: { type } };
-    const live = { "/api/v1/namespaces/default/services/kvnode": service };
-    expect(await checkAgainst(live, after)).toMatch(sentence);
-  });
-
   // `--reuse-values` replaces the chart's defaults with those of the installed release.
   test("renders the same without the values that 1.0.0-rc.1 lacks", async () => {
     const chart = newDirectory();

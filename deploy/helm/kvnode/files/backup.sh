@@ -5,7 +5,7 @@ set -euo pipefail
 # The backups of scheduled runs. Those of other releases and of Jobs named by hand don't match.
 # Kubernetes appends the minutes since 1970, which differ from a counter or a date such as 20270105.
 scheduled="$CRONJOB-(2[1-9]|[3-9][0-9])[0-9]{6}\.kvbackup\.zst"
-# Release 1.0.0-rc.1 prunes this name too, so a draft does not stay forever after a rollback.
+# Keep this name, so that a run also deletes the drafts that the previous release has left.
 drafts="$CRONJOB-0.kvbackup.zst.unverified"
 draft="$drafts-$JOB.zst"
 

@@ -7,7 +7,6 @@
 {{- include "kvnode.checkEnv" . }}
 {{- include "kvnode.checkAccess" . }}
 {{- include "kvnode.checkExposedPods" . }}
-{{- include "kvnode.checkPatchedService" . }}
 {{- include "kvnode.checkClaimLabels" . }}
 {{- include "kvnode.checkOptions" . }}
 {{- include "kvnode.checkVolumes" . }}
@@ -146,19 +145,6 @@ This check reads the cluster, so `helm template` skips it.
       {{- end }}
     {{- end }}
   {{- end }}
-{{- end }}
-{{- end }}
-
-{{/*
-The chart of 1.0.0-rc.1 set no type, so one that was set by hand survived its upgrades. Resetting it
-would release the external address. This check reads the cluster, so `helm template` skips it.
-*/}}
-{{- define "kvnode.checkPatchedService" -}}
-{{- $service := lookup "v1" "Service" .Release.Namespace (include "kvnode.fullname" .) }}
-{{- $type := dig "spec" "type" "ClusterIP" $service }}
-{{- $release := dig "metadata" "labels" "app.kubernetes.io/version" "" $service }}
-{{- if and (eq $release "1.0.0-rc.1") (ne $type "ClusterIP") (eq (include "kvnode.serviceType" .) "ClusterIP") }}
-  {{- fail (printf "The Service %s was changed to %s by hand, and this upgrade would cut off its external clients: set service.type=%s, or first change the Service back to ClusterIP." $service.metadata.name $type $type) }}
 {{- end }}
 {{- end }}
 

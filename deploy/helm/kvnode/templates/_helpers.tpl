@@ -37,7 +37,7 @@ argocd.argoproj.io/sync-options: Prune=false,Delete=false
 {{ .Values.auth.existingSecret | default (include "kvnode.fullname" .) }}
 {{- end }}
 
-{{/* With --reuse-values, a release of 1.0.0-rc.1 has none of these three values, nor their defaults. */}}
+{{/* These three have no defaults in a release that has been upgraded with --reuse-values since 1.0.0-rc.1. */}}
 {{- define "kvnode.passwordKey" -}}
 {{ .Values.auth.passwordKey | default "password" }}
 {{- end }}
