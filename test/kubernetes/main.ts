@@ -67,7 +67,8 @@ async function runAll(cluster: Cluster, options: Options): Promise<string[]> {
   return faults;
 }
 
-async function runOne({ title, isOutage, run }: Scenario, stage: Stage): Promise<string[]> {
+async function runOne(scenario: Scenario, stage: Stage): Promise<string[]> {
+  const { title, isOutage, isSeamless, run } = scenario;
   await run(stage);
   const { release, writers } = stage;
   // The Service reaches any one node, so the others must have the same data.
@@ -81,6 +82,7 @@ async function runOne({ title, isOutage, run }: Scenario, stage: Stage): Promise
     verdict.lost > 0 && "acknowledged writes are lost",
     verdict.extra > 0 && "writes are doubled, or applied although refused",
     !isOutage && period.pauseMs >= PLANNED_PAUSE_MS_MAX && "writes paused for too long",
+    isSeamless && Object.keys(period.errors).length > 0 && "writes failed",
   ];
   return faults.flatMap((fault) => (fault ? `Failed: ${title}: ${fault}.` : []));
 }

@@ -3,7 +3,6 @@ import assert from "node:assert/strict";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { FEATURE_LEVEL_MAX } from "#core/contracts/protocol/protocol.ts";
 import { RELEASES } from "../../bench/guard/releases.ts";
 import { runKvnode } from "../support/processes/kvnode-process.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
@@ -31,11 +30,18 @@ export interface Scenario {
   readonly title: string;
   /** Whether writes may pause for longer than during a planned step. */
   readonly isOutage?: boolean;
+  /** Whether every write must succeed. */
+  readonly isSeamless?: boolean;
   run(stage: Stage): Promise<void>;
 }
 
 export const SCENARIOS: readonly Scenario[] = [
-  { name: "previous", title: "upgrade from the last release", run: leavePrevious },
+  {
+    name: "previous",
+    title: "upgrade from the last release",
+    isSeamless: true,
+    run: leavePrevious,
+  },
   { name: "previous", title: "a rollback to it, and its rollback", run: returnToPrevious },
   { name: "upgrade", title: "upgrade", run: upgrade },
   { name: "upgrade", title: "add cluster clients in another namespace", run: addClusterClients },
@@ -72,10 +78,8 @@ async function leavePrevious({ release, image }: Stage): Promise<void> {
   assert.equal((await release.kvnode("--version")).trim(), PREVIOUS);
   await release.upgrade(`--set-string=image.tag=${image.tag}`, "--reuse-values");
   const hasRisen = async () => {
-    const status = await release.kvnode("status", "--json");
-    const levels = new Set(status.match(/(?<="featureLevel": ?)\d+/g));
-    assert.deepEqual([...levels], [String(FEATURE_LEVEL_MAX)]);
-    return true;
+    const { nodes } = JSON.parse(await release.kvnode("status", "--json"));
+    return nodes.every(({ upgraded }: { upgraded: boolean | null }) => upgraded);
   };
   await waitUntil(hasRisen, { ...PATIENTLY, what: "the feature level to rise" });
 }

@@ -1,6 +1,7 @@
 /** The last release reads this build's backups, exports and Redis files, but not its directories. */
+import { Database } from "bun:sqlite";
 import { describe, expect, test } from "bun:test";
-import { readdirSync, readFileSync, renameSync, statSync } from "node:fs";
+import { copyFileSync, existsSync, readdirSync, readFileSync, renameSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { directoryOf } from "../process/members/volumes.ts";
 import { HAS_ETCD, startEtcd } from "../support/processes/etcd.ts";
@@ -95,14 +96,26 @@ describe.if(isAvailable)("the way back to the last release is open", () => {
   });
 });
 
-/** SQLite rebuilds its `-shm` file at each start, and a lock holds no data. */
+/** These hold no data of their own, or count with their database. */
+const UNCOMPARED = /\.(lock|image|db-shm|db-wal)$/;
+
 function dataFilesAt(place: Place): Record<string, string> {
   const directory = directoryOf(place);
   const names = readdirSync(directory, { recursive: true, encoding: "utf8" }).filter(
-    (name) => !/(-shm|\.lock)$/.test(name) && statSync(join(directory, name)).isFile(),
+    (name) => !UNCOMPARED.test(name) && statSync(join(directory, name)).isFile(),
   );
-  const hashOf = (name: string) => Bun.SHA256.hash(readFileSync(join(directory, name)), "hex");
+  const hashOf = (name: string) => Bun.SHA256.hash(bytesOf(join(directory, name)), "hex");
   return Object.fromEntries(names.map((name) => [name, hashOf(name)]));
+}
+
+/** To read the version of a killed node's database, SQLite applies the WAL, so this does too. */
+function bytesOf(file: string): Buffer {
+  if (!existsSync(`${file}-wal`)) return readFileSync(file);
+  const copy = join(newDirectory(), "copy");
+  for (const suffix of ["", "-wal"]) copyFileSync(file + suffix, copy + suffix);
+  using database = new Database(copy);
+  database.run("PRAGMA wal_checkpoint(TRUNCATE)");
+  return readFileSync(copy);
 }
 
 async function expectRefused(fleet: Fleet, creator: Release): Promise<void> {
