@@ -86,6 +86,12 @@ export class ChunkedMembers {
     return { entries: this.#entries.size, head, headSize, tail, tailSize, firstName, lastName };
   }
 
+  /** Asserts that a head or tail without a count has no members, which would be lost. */
+  checkEnds(): void {
+    const isCounted = ({ size, text }: PackedMembers) => (size === 0) === (text === "");
+    invariant(isCounted(this.#head) && isCounted(this.#tail), "a head or tail counts its members");
+  }
+
   /** Recomputes `size` from the index, and returns it. Ranks are valid only after this call. */
   count(): number {
     const entries = this.#entries;

@@ -7,6 +7,7 @@
  * only committed members, and WATCH and watchers notice the change.
  */
 
+import { invariant } from "#base/invariant.ts";
 import {
   type CollectionType,
   hasIds,
@@ -400,7 +401,9 @@ export class Collection {
    */
   #unpack(): SeparateMembers | ChunkedMembers {
     const large = this.#largeForm({ id: this.#id, size: 0, bytes: 0, extra: "" });
-    for (const { name, value, expiresAtMs } of (this.#members as PackedMembers).all()) {
+    const members = (this.#members as PackedMembers).all();
+    invariant(members.length === this.size, "a packed collection counts its members");
+    for (const { name, value, expiresAtMs } of members) {
       if (large instanceof SeparateMembers) large.set(name, value, expiresAtMs);
       else large.add("last", name, value);
     }
@@ -426,6 +429,7 @@ export class Collection {
   }
 
   #save(): void {
+    this.#checkCounts();
     this.#exists = this.size > 0 || hasIds(this.type);
     if (!this.#exists) {
       this.view.delete(this.key);
@@ -435,12 +439,12 @@ export class Collection {
     if (this.#earliestMs !== undefined) this.#reviewExpiries();
     const members = this.#members;
     const isPacked = members instanceof PackedMembers;
-    const { size, bytes } = members;
     const extra = isPacked ? members.text : this.#extra;
     const metadata = {
       id: this.#id,
-      size,
-      bytes,
+      size: members.size,
+      // After lost writes, `bytes` may have been too low, and the format has no negative numbers.
+      bytes: Math.max(0, members.bytes),
       extra,
       isPacked,
       ends: this.chunks?.ends,
@@ -449,6 +453,18 @@ export class Collection {
     this.view.types.putMetadata(
       new DecodedMetadata(this.key, this.type, metadata, this.#expiresAtMs),
     );
+  }
+
+  /**
+   * Asserts what holds within the metadata's own entry. Its counts of separate members may be wrong
+   * after lost writes, so they can't be asserted.
+   */
+  #checkCounts(): void {
+    const members = this.#members;
+    invariant(members.size >= 0, "a collection's size is not negative");
+    if (members instanceof PackedMembers) {
+      invariant(members.hasPlausibleCounts, "a packed collection's counts fit its members");
+    } else if (members instanceof ChunkedMembers) members.checkEnds();
   }
 
   #reviewExpiries(): void {

@@ -66,6 +66,15 @@ export class PackedMembers {
     this.#order = order;
   }
 
+  /**
+   * Whether `size` and `bytes` can describe `text`, judged without parsing it. Each member adds two
+   * lengths of one or two bytes, and perhaps a time. A chunk does not count its `bytes`.
+   */
+  get hasPlausibleCounts(): boolean {
+    const overhead = this.text.length - this.bytes;
+    return this.bytes >= 0 && overhead >= 2 * this.size && overhead <= (4 + TIME_BYTES) * this.size;
+  }
+
   get(name: string): string | undefined {
     const { text } = this;
     const sought = lengthOf(name) + name;

@@ -1,9 +1,14 @@
 /** Small collections as one entry, and their change into one entry per member. */
 import { describe, expect, spyOn, test } from "bun:test";
+import { InvariantError } from "#base/invariant.ts";
 import { parseCursor } from "#core/engine/operations/collection-page.ts";
 import { packedMetadataOf } from "#core/engine/operations/load.ts";
 import { Collection } from "#core/engine/types/collection.ts";
-import { parseMetadata } from "#core/entries/collections/metadata.ts";
+import {
+  formatMetadata,
+  type Metadata,
+  parseMetadata,
+} from "#core/entries/collections/metadata.ts";
 import { PACKED_MAX, PackedMembers } from "#core/entries/collections/packed-members.ts";
 import { toSortable } from "#core/entries/collections/sortable.ts";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
@@ -366,4 +371,43 @@ test("in a backup, a later version does not inherit the members of an earlier on
   const before = ids();
   await leader.run("k", (view) => new Collection(view, "k", "hash").delete("a"));
   expect([before.length, ids().length, before.includes(ids()[0])]).toEqual([2, 1, false]);
+});
+
+/** Stores the metadata of `k` with a change, as a bug or a lost write would leave it. */
+function miscount(leader: ViewLeader, change: (old: Metadata) => Partial<Metadata>): Promise<void> {
+  return leader.run("k", (view) => {
+    const { value, type } = view.get("k")!;
+    const old = parseMetadata(value);
+    view.put("k", { value: formatMetadata({ ...old, ...change(old) }), type });
+  });
+}
+
+test.each<[string, "hash" | "list", number, (old: Metadata) => Partial<Metadata>]>([
+  ["size", "hash", 2, () => ({ size: 1 })],
+  ["bytes", "hash", 2, () => ({ bytes: 9 })],
+  ["tail", "list", 65, ({ ends }) => ({ ends: { ...ends!, tailSize: 0 } })],
+])("a wrong count of the packed %s breaks an invariant", async (_, type, size, change) => {
+  const leader = new ViewLeader();
+  const names = times(size, (at) => `${at}`.padStart(2, "0"));
+  await leader.run("k", (view) => {
+    new Collection(view, "k", type).replace(names.map((name) => ({ name, value: "v" })));
+  });
+  await miscount(leader, change);
+  const write = async () => {
+    await leader.run("k", (view) => {
+      const collection = new Collection(view, "k", type);
+      if (type === "hash") collection.delete("00");
+      else collection.touch();
+    });
+  };
+  await expect(write()).rejects.toThrow(InvariantError);
+});
+
+test("a large hash whose bytes were counted too low stays well formed as it shrinks", async () => {
+  const leader = new ViewLeader();
+  await setAll(leader, ["a"], TOO_LONG);
+  await miscount(leader, () => ({ bytes: 1 }));
+  await setAll(leader, ["a"]);
+  const { size, bytes, extra } = parseMetadata(leader.replica.get("k")?.value ?? "");
+  expect({ size, bytes, extra }).toEqual({ size: 1, bytes: 0, extra: "" });
 });
