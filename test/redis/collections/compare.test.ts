@@ -13,7 +13,7 @@ import { times, Wire } from "../wire.ts";
 import { BITMAPS, HYPERLOGLOGS, LARGE_STRINGS } from "./bits.ts";
 import { CONDITIONS } from "./conditions.ts";
 import { GEO } from "./geo.ts";
-import { FIELD_TTLS, HASHES, NEWER_FIELDS } from "./hashes.ts";
+import { FIELD_TTLS, HASHES, MANY_FIELD_TTLS, NEWER_FIELDS } from "./hashes.ts";
 import { LISTS, LONG_LISTS } from "./lists.ts";
 import { key, LONG, line, type Names, of, often, type RandomCommands } from "./random-lines.ts";
 import { SETS } from "./sets.ts";
@@ -29,6 +29,7 @@ const TYPES: Readonly<Record<string, RandomCommands>> = {
   "strings with conditions": CONDITIONS,
   hashes: HASHES,
   "fields with a TTL": FIELD_TTLS,
+  "many fields with a TTL": MANY_FIELD_TTLS,
   "fields in Redis 8": NEWER_FIELDS,
   sets: SETS,
   lists: LISTS,
@@ -206,6 +207,7 @@ describe.skipIf(!hasRedis())("random commands get the replies of Redis", () => {
       hasReference(reference) ? [[name, "long"]] : [],
     ),
     ...["hashes", "fields with a TTL", "sets", "sorted sets"].map((name) => [name, "short"]),
+    ["many fields with a TTL", "short"],
     ...(hasReference("Redis 8") ? [["fields in Redis 8", "short"]] : []),
   ])("on %s with %s names", async (name, names) => {
     const type = { ...(TYPES[name] as RandomCommands), names: names as Names };

@@ -1,4 +1,5 @@
 import fc from "fast-check";
+import { times } from "../wire.ts";
 import {
   key,
   line,
@@ -57,6 +58,34 @@ export const FIELD_TTLS: RandomCommands = {
     line(of("HPEXPIREAT"), key, of("4000000000000|4000000000001"), of("GT|LT"), fields),
     line(of("HEXPIRE|HPEXPIRE"), key, of("0|-1|9223372036854775807"), fields),
     often(line(of("HEXPIRETIME|HPEXPIRETIME|HPEXPIRETIME|HPERSIST"), key, fields)),
+  ),
+};
+
+const numbered = (from: number, count: number) => times(count, (at) => `f${from + at}`);
+/** Runs of up to 150 of 400 fields, so that a hash stays within the limits for packing. */
+const run = fc
+  .tuple(fc.nat(250), fc.constantFrom(1, 2, 40, 150))
+  .map(([from, count]) => numbered(from, count));
+const runOfFields = run.map((names) => `FIELDS ${names.length} ${names.join(" ")}`);
+
+export const MANY_FIELD_TTLS: RandomCommands = {
+  ...HASHES,
+  command: fc.oneof(
+    often(
+      line(
+        of("HSET"),
+        key,
+        run.map((names) => names.map((name) => `${name} 1`).join(" ")),
+      ),
+      2,
+    ),
+    line(of("HINCRBY"), key, of("f0|f99|f250"), of("1")),
+    line(of("HDEL"), key, of("f0|f99 f100 f101|f250")),
+    line(of("HKEYS|HGETALL"), key),
+    of("HSCAN @a 0 COUNT 1|HRANDFIELD @a 999"),
+    often(line(of("HEXPIREAT"), key, seconds, runOfFields), 2),
+    line(of("HEXPIREAT"), key, seconds, of("NX|XX|GT|LT"), runOfFields),
+    line(of("HPEXPIRETIME|HPERSIST"), key, runOfFields),
   ),
 };
 
