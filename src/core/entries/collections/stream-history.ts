@@ -17,7 +17,7 @@ export type HistoryJson = { readonly [Name in Field]?: unknown };
 
 /**
  * Picks the history's fields from the JSON. The counters are left out if they follow from the
- * stream's `size`, so that release 0.3, which lacks them, can read the backup.
+ * stream's `size`, as they do until an entry is removed.
  */
 export function historyIn(json: HistoryJson, size?: number): HistoryJson {
   const { lastId, entriesAdded, maxDeletedId } = json;
