@@ -111,7 +111,6 @@ const OF_NODES_AND_WORKERS = [
   "leader.foreign",
   "peer.connected",
   "peer.outdated",
-  "upgrade.unchecked",
   "notifications.dropped",
   "notifications.missed",
   "subscriber.dropped",

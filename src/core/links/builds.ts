@@ -20,8 +20,8 @@ export class Builds {
   readonly #known = new Map<string, HelloMessage>();
   /** By address, the name of the node that was there before. */
   readonly #formerNames = new Map<string, string>();
-  /** By address, why the node there was last rejected. */
-  readonly #rejections = new Map<string, string>();
+  /** By address, the process there that was last rejected, and why. */
+  readonly #rejections = new Map<string, { instance: string; reason: string }>();
 
   constructor(parts: BuildsParts) {
     this.#parts = parts;
@@ -36,24 +36,28 @@ export class Builds {
   }
 
   /** Shows in the status that a peer is too old, and logs that once while the peer keeps trying. */
-  rejected(address: string, peer: string, reason: string): void {
+  rejected(address: string, { node: peer, instance }: HelloMessage, reason: string): void {
     const { refusals, logger } = this.#parts;
     if (refusals.recent[address] !== reason)
       logger.error("peer.outdated", { peer, address, reason });
     refusals.note(address, reason);
-    this.#rejections.set(address, reason);
+    this.#rejections.set(address, { instance, reason });
   }
 
   /** Why a peer has just been rejected as too old, if one has. */
   get recentRejection(): string | undefined {
     const { recent } = this.#parts.refusals;
-    return this.#rejections.entries().find(([address, reason]) => recent[address] === reason)?.[1];
+    const rejections = [...this.#rejections];
+    return rejections.find(([address, { reason }]) => recent[address] === reason)?.[1].reason;
   }
 
   met(address: string, hello: HelloMessage): void {
     const name = this.#known.get(address)?.node ?? hello.node;
     if (name !== hello.node) this.#formerNames.set(address, name);
     this.#known.set(address, hello);
+    // An upgraded node must not be shown as too old.
+    if (this.#rejections.get(address)?.instance === hello.instance) return;
+    if (this.#rejections.delete(address)) this.#parts.refusals.forget(address);
   }
 
   /** The ID of the process that last replied at this address or advertised it. */

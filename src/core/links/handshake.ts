@@ -43,7 +43,7 @@ export function dialLink(
       events.advanced();
       events.greeted(peer, helloBytes);
     } else {
-      builds?.rejected(address, peer.node, rejection);
+      builds?.rejected(address, peer, rejection);
       link.close(rejection);
     }
   }

@@ -22,6 +22,10 @@ export class LinkRefusals {
     this.#latest.set(address, { reason, atMs: this.#clock.nowMs() });
   }
 
+  forget(address: string): void {
+    this.#latest.delete(address);
+  }
+
   /** The recent reasons, by address. */
   get recent(): Record<string, string> {
     const sinceMs = this.#clock.nowMs() - KEPT_MS;

@@ -50,10 +50,12 @@ export function readinessOf({ node, map, controller, contact }: ReadinessOptions
   if (behind.length === 0) {
     return { ready: true };
   }
-  const advice = how.reason ?? `Run ${kvnodeAtNode("status")} to see what they are waiting for.`;
+  const { recentRejection } = node.builds;
+  const problem = how.reason ?? (recentRejection && `${recentRejection}.`);
+  const advice = problem ?? `Run ${kvnodeAtNode("status")} to see what they are waiting for.`;
   const late = `${behind.length} of this worker's replicas are not up to date`;
   const reason = `${late} (partitions ${firstFew(behind)}). ${advice}`;
-  return notReady(reason, "recovering", how.reason ? undefined : { behind: true });
+  return notReady(reason, "recovering", problem ? undefined : { behind: true });
 }
 
 /**

@@ -13,7 +13,7 @@ import type { HelloMessage, LinkPurpose } from "./messages.ts";
 
 type MarkedFacts = Omit<HelloMessage, "type" | "cluster" | "node" | "address">;
 
-/** An empty node of 1.0.0-rc.2 puts `checking~` first while it asks its members for their release. */
+/** An empty node of 1.0.0-rc.2 puts `checking~` first while it checks its members. */
 const START = /^(?:checking~)?(?:(calls|topics)~)?([^~]*)/;
 const BUILD_MARK = /~B(\d+)~/;
 const CLUSTER_MARK = /~C([^~]+)~/;

@@ -21,11 +21,11 @@ export const PROTOCOL_REVISION = 2;
 export const REFUSED = "the connection was refused; start the node, or check the address";
 
 export function runsOldRelease(node: string): string {
-  return `${node} runs a release before 1.0.0-rc.2, which cannot run beside this one; ${upgradeAll()}`;
+  return upgradeAll(`${node} runs a release before 1.0.0-rc.2, which cannot run beside this one`);
 }
 
 export function hasOldLevel(node: string): string {
-  return `${node} is at feature level 6, which cannot run beside this release; ${upgradeAll()}`;
+  return upgradeAll(`${node} is at feature level 6, which cannot run beside this release`);
 }
 
 export function lacksLevel(node: string, level: number): string {
@@ -35,9 +35,9 @@ export function lacksLevel(node: string, level: number): string {
   );
 }
 
-function upgradeAll(): string {
+function upgradeAll(problem: string): string {
   return (
-    "stop all nodes, upgrade them all, and start them again (if they have no " +
+    `${problem}; stop all nodes, upgrade them all, and start them again (if they have no ` +
     `${named("DATA_DIR")}, take a backup first and restore it afterward)`
   );
 }

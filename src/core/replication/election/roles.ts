@@ -410,8 +410,8 @@ export class Roles {
 
   /**
    * Adopts a member's higher feature level. A candidate needs the level before it fetches entries,
-   * and a leader may have missed a raise. Rejects the member and returns false if its data is from a
-   * group that is at level 6 for all that this node knows.
+   * and a leader may have missed a raise. Rejects the member and returns false if it has data at
+   * level 6, unless this node knows that the group has left that level.
    */
   #takesLevel(link: PeerLink | undefined, message: StateMessage): boolean {
     const { options, record } = this.#state;
@@ -423,7 +423,7 @@ export class Roles {
     const isEarlier = link?.peer?.featureLevelMax === FEATURE_LEVEL_MIN;
     if (!isLevel6 || !isEarlier || !hasData(message.voteState)) return true;
     const reason = hasOldLevel(link.peer.node);
-    options.builds.rejected(link.address, link.peer.node, reason);
+    options.builds.rejected(link.address, link.peer, reason);
     link.reject(reason);
     return false;
   }

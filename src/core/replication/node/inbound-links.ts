@@ -31,6 +31,9 @@ type FromPeer = Exclude<PeerMessage, { type: "hello" | "refuse" | "calls" }>;
  */
 const LEFT = Number.NEGATIVE_INFINITY;
 
+/** How long a leader at level 6 is refused before it gets another chance to raise its level. */
+const LEVEL_6_RETRY_MS = 10_000;
+
 interface InboundLink {
   readonly link: Link;
   /** The peer's `hello`; undefined until it arrives. */
@@ -75,6 +78,8 @@ export class InboundLinks {
   readonly #options: InboundLinksOptions;
   readonly #work: LongWork;
   readonly #inbound = new Set<InboundLink>();
+  /** The instance IDs of the leaders that are refused because of their level. */
+  readonly #leadersAtLevel6 = new Set<string>();
 
   constructor(options: InboundLinksOptions) {
     this.#options = options;
@@ -231,14 +236,21 @@ export class InboundLinks {
 
   /** Refuses the link and returns true if the peer is too old. The peer then closes it. */
   #rejectsOutdated(link: Link, hello: HelloMessage): boolean {
-    const reason = this.#options.builds.rejectionOf(hello);
-    if (reason !== undefined) this.#reject(link, hello, reason);
-    return reason !== undefined;
+    const { builds } = this.#options;
+    const isAtLevel6 = this.#leadersAtLevel6.has(hello.instance);
+    const reason = isAtLevel6 ? hasOldLevel(hello.node) : builds.rejectionOf(hello);
+    if (reason === undefined) return false;
+    builds.rejected(hello.address, hello, reason);
+    link.send({ type: "refuse", reason });
+    return true;
   }
 
-  #reject(link: Link, { address, node }: HelloMessage, reason: string): void {
-    this.#options.builds.rejected(address, node, reason);
-    link.send({ type: "refuse", reason });
+  /** Refuses a leader that says that its group stays at level 6, and drops its further messages. */
+  #rejectLevel6(inbound: InboundLink, hello: HelloMessage): void {
+    this.#leadersAtLevel6.add(hello.instance);
+    this.#options.clock.after(LEVEL_6_RETRY_MS, () => this.#leadersAtLevel6.delete(hello.instance));
+    this.#rejectsOutdated(inbound.link, hello);
+    inbound.hello = undefined;
   }
 
   #fromPeer(inbound: InboundLink, hello: HelloMessage, message: FromPeer): void {
@@ -254,9 +266,7 @@ export class InboundLinks {
       if (groups.get(group)?.linkClosed(link, LEFT)) this.#options.leaderLost(hello, undefined);
       logger.debug("leader.left", { leader: hello.node, group });
     } else if (message.type === "level" && message.featureLevel < FEATURE_LEVEL_MIN) {
-      this.#reject(link, hello, hasOldLevel(hello.node));
-      // Drop the entries that follow, until the leader has closed the link.
-      inbound.hello = undefined;
+      this.#rejectLevel6(inbound, hello);
     } else if (message.type !== "pong" && !isAnswer(message)) {
       groups.get(message.group)?.message(link, hello.address, message);
     }

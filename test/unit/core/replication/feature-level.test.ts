@@ -122,6 +122,9 @@ describe("a release before 1.0.0-rc.2", () => {
       reason: expect.stringMatching(ADVICE),
     });
     expect([group.leader.node.group.role, group.rejections.length]).toEqual(["candidate", 2]);
+    group.restart(group.leader, "new");
+    await group.clock.advance(500);
+    expect(group.follower(0).node.refusals.recent).toEqual({});
   });
 
   test("keeps empty nodes from creating a second group beside it", async () => {
@@ -170,6 +173,7 @@ describe("a group at level 6", () => {
     for (const member of group.members) member.start();
     await group.clock.advance(20_000);
     expect(group.followers.map(({ node }) => node.group.empty)).toEqual([true, true]);
+    expect(group.lines.filter((line) => line.startsWith("follower.lost")).length).toBeLessThan(8);
     expect(group.rejections).toEqual([
       expect.stringMatching(ADVICE),
       expect.stringMatching(ADVICE),
@@ -274,6 +278,18 @@ test("workers get it from their controller, and keep it without one", async () =
     place.start();
     expect(place.worker.node.featureLevel).toBe(NEXT);
   }
+});
+
+test("a worker refuses the map of a controller at level 6", async () => {
+  const cluster = await startPartitioned({ workers: 3 });
+  const { controller } = cluster;
+  const heartbeat = controller.heartbeat.bind(controller);
+  controller.heartbeat = async (sent) => ({ ...(await heartbeat(sent)), featureLevel: 6 });
+  await cluster.clock.advance(5_000);
+  expect(cluster.workers[0]?.worker.heartbeats.contact).toEqual({
+    state: "refused",
+    reason: expect.stringMatching(/^The cluster is at feature level 6, .* stop all nodes/),
+  });
 });
 
 describe("a rolling upgrade from the previous release", () => {

@@ -33,10 +33,8 @@ test.each([
   ["a node of this group", true, "/peer", { ...STRANGER, groupId: "own" }],
   ["a node that advertises the dialed address", true, "/peer", { address: DIALED }],
   ["a node of another group", false, "/peer", STRANGER],
-  ["a member of 0.8", true, "/status", { groupId: "own" }],
-  ["a worker of 0.8", true, "/status", { cluster: { id: "own" } }],
-  ["a node of 0.8 with TLS and that address", true, "/status", { address: "https://db2:5000" }],
-  ["an empty node of 0.8", false, "/status", { address: STRANGER.address, groupId: null }],
+  ["a node with TLS and that address", true, "/peer", { address: "https://db2:5000" }],
+  ["a program without that path", false, "/other", { groupId: "own" }],
   ["another program", false, "/peer", "hello"],
 ])("%s is recognized: %p", async (_, isRecognized, path, answer) => {
   expect(await recognizes(path, answer, "own")).toBe(isRecognized);

@@ -1,0 +1,55 @@
+/** A node's feature level, which decides the formats that it may write; see DESIGN.md. */
+
+import type { LevelStatus } from "../contracts/api/status.ts";
+import { FEATURE_LEVEL_MIN } from "../contracts/protocol/protocol.ts";
+
+export interface LevelOptions {
+  /** The level that the node found on its disk, or 0. */
+  readonly stored: number;
+  /** The highest level that this build supports. */
+  readonly max: number;
+  store(level: number): void;
+}
+
+export class FeatureLevel {
+  readonly max: number;
+  readonly stored: number;
+  readonly #store: LevelOptions["store"];
+  #known: number;
+
+  constructor({ stored, max, store }: LevelOptions) {
+    this.max = max;
+    this.stored = stored;
+    this.#store = store;
+    this.#known = Math.max(stored, FEATURE_LEVEL_MIN - 1);
+  }
+
+  /** The level whose formats this node uses. It only rises, and all members support it. */
+  get current(): number {
+    return Math.max(this.#known, FEATURE_LEVEL_MIN);
+  }
+
+  /**
+   * The level that this node reports to its peers. It is 6 until the node learns that its group has
+   * reached 7. A leader of 1.0.0-rc.2 would adopt a higher one, and so lock out its older members.
+   */
+  get known(): number {
+    return this.#known;
+  }
+
+  get status(): LevelStatus {
+    const { current, max } = this;
+    return { upgraded: current === max, featureLevel: current, featureLevelMax: max };
+  }
+
+  /**
+   * Raises and stores the level. A level that this build lacks is ignored; the nodes that have it
+   * will reject this node.
+   */
+  raise(level: number): void {
+    if (level > this.#known && level <= this.max) {
+      this.#known = level;
+      this.#store(level);
+    }
+  }
+}
