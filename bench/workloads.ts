@@ -99,7 +99,7 @@ export function describePoint({ workload, connections }: Point): string {
 const STORED_BYTES_MAX = 64 * 2 ** 20;
 /** Stays well below LINK_QUEUE_BYTES, above which the leader rejects writes. */
 export const IN_FLIGHT_BYTES_MAX = 4 * 2 ** 20;
-/** Earlier releases allow 1 MiB, including the two quotes of a JSON string. */
+/** The largest value that is measured: 1 MiB, including the two quotes of a JSON string. */
 const VALUE_BYTES_MAX = 2 ** 20 - 2;
 
 /** Writes of a given size, with fewer connections and keys if the values are large. */

@@ -22,9 +22,6 @@ export const PACKAGES = { "redis-server": "redis-server", etcd: "etcd-server" } 
 
 const overResp = (point: ResolvedPoint) => !point.conditional && !point.readPath;
 const atLeader = (point: ResolvedPoint) => isPlain(point) && !point.atFollower && !point.quorum;
-/** Release 0.2 has no scripts, no pub/sub and no fresh reads at a follower. */
-const inEarlierBuilds = (point: ResolvedPoint) =>
-  overResp(point) && isPlain(point) && point.workload !== "follower-reads";
 /** Published messages never reach a disk. */
 const overRespWith = (onDisk: boolean) => (point: ResolvedPoint) =>
   overResp(point) && !(onDisk && point.subscribers);
@@ -69,7 +66,7 @@ const redis = (onDisk: boolean): System => ({
 /** kvnode has one group per protocol, so that one protocol does not warm up the other's code. */
 const TABLE = {
   "kvnode-resp": kvnode({ resp: true }, "redis", "relay-resp"),
-  "kvnode-previous": { ...kvnode({ resp: true }, "redis"), supports: inEarlierBuilds },
+  "kvnode-previous": kvnode({ resp: true }, "redis"),
   "kvnode-memory": kvnode({}, "redis", "relay-http"),
   "kvnode-single": { ...kvnode({ followers: 0, quorum: 0 }, "relay-http"), supports: atLeader },
   "kvnode-resp-disk": kvnode({ resp: true, onDisk: true }, "redis-disk"),

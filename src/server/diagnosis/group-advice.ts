@@ -301,14 +301,11 @@ function waitingNote({ leader }: Group, flags: TlsFlags): Note | undefined {
 
 /** Names the members that an incomplete upgrade waits for. */
 export function upgradeNote({ members, leader }: Group): Note | undefined {
-  // Releases 0.1 and 0.2 report nothing, and 0.3 only `upgraded`.
-  const levelOf = (status: LevelStatus) => status.featureLevel ?? Number(status.upgraded === true);
-  const levelMaxOf = (status: LevelStatus) =>
-    status.featureLevelMax ?? Number(status.upgraded !== undefined);
   const reports = members.flatMap(({ status }) => status ?? []);
+  const levelMaxOf = ({ featureLevelMax = 0 }: LevelStatus) => featureLevelMax;
   const newest = maxOf(reports.map(levelMaxOf), 0);
   const isNew = reports.every(({ blank }) => blank);
-  if (isNew || newest <= maxOf(reports.map(levelOf), 0)) return undefined;
+  if (isNew || reports.some(({ featureLevel = 0 }) => featureLevel === newest)) return undefined;
   // A leader of an old release may be unable to connect to a node just because that node is
   // upgraded.
   const isLeaderOld = leader?.status !== undefined && levelMaxOf(leader.status) < newest;
@@ -323,10 +320,7 @@ export function upgradeNote({ members, leader }: Group): Note | undefined {
 /** The message for a group or cluster whose nodes are not all known to be upgraded. */
 export function incompleteUpgrade(awaited: readonly string[]): string {
   const who = awaited.length === 0 ? "" : `: upgrade or start ${list(awaited)}`;
-  return (
-    `Not all nodes have connected with a newer release yet${who}. Until then, the nodes keep ` +
-    "the file format of the older release, and can go back to that release."
-  );
+  return `The upgrade is not complete until all nodes have connected with the new release${who}.`;
 }
 
 /**

@@ -26,7 +26,7 @@ groups:
         annotations:
           summary: "{{ $labels.job }} has no leader and cannot accept writes."
           action: Run `kvnode status` against any node to see which nodes must be started.
-      # The second part also works for nodes of older versions, which have no kvnode_ready.
+      # The second part is for a leader that counts as ready while its followers are catching up.
       - alert: KvnodeWritesRefused
         expr: |
           (kvnode_ready == 0 and kvnode_leader == 1)

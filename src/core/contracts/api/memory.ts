@@ -15,7 +15,7 @@ export const MEMORY = object({
   cacheBytes: optional(real(0, "With that or LRU, an estimate of the evictable part of the use.")),
   evictedKeys: whole(0, "How many keys it has evicted as a leader since it started."),
   refusedWrites: whole(0, "How many requests it has refused with `out_of_memory` since then."),
-  expiredKeys: optional(whole(0, "How many expired keys it has deleted as a leader since then.")),
+  expiredKeys: whole(0, "How many expired keys it has deleted as a leader since then."),
 });
 export type MemoryStatus = TypeOf<typeof MEMORY>;
 export type EvictionPolicy = MemoryStatus["eviction"];

@@ -5,7 +5,6 @@ import {
   flag,
   list,
   object,
-  optional,
   orNull,
   rare,
   real,
@@ -35,8 +34,8 @@ export const TRAFFIC = object(
     requests: whole(1_200, "HTTP requests on keys, and Redis commands."),
     writes: whole(400),
     writeMs: real(212.5, "The total time that those writes took."),
-    hits: optional(whole(700, "Reads of a key that existed, as in Redis's `keyspace_hits`.")),
-    misses: optional(whole(100, "Reads of a key that did not.")),
+    hits: whole(700, "Reads of a key that existed, as in Redis's `keyspace_hits`."),
+    misses: whole(100, "Reads of a key that did not."),
   },
   "Counters since the node started. A request counts at the node that the client called.",
 );

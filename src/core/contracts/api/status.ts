@@ -1,6 +1,7 @@
 /**
  * The `/status` responses of group members, workers and controllers. Unless its description says
- * otherwise, a field is optional only because earlier releases lack it.
+ * otherwise, an optional field is always sent. It is optional because `kvnode status` and the
+ * overview also show a node at which someone has started an old release by mistake.
  */
 import { CLUSTER_EVENTS } from "#base/logging/log-events.ts";
 import { CLUSTER_IDENTITY } from "../protocol/assignment.ts";
@@ -74,9 +75,9 @@ const POSITION = {
 
 /** The progress of a rolling upgrade, in terms of feature levels. */
 const LEVEL = {
-  upgraded: optional(flag(true, "The level is this node's highest, so none can be downgraded.")),
-  featureLevel: optional(whole(2, "The feature level in use.")),
-  featureLevelMax: optional(whole(2, "The highest feature level that this node supports.")),
+  upgraded: optional(flag(true, "The level is this node's highest: the upgrade is complete.")),
+  featureLevel: optional(whole(8, "The feature level in use.")),
+  featureLevelMax: optional(whole(8, "The highest feature level that this node supports.")),
 };
 export type LevelStatus = Fields<typeof LEVEL>;
 

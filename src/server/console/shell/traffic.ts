@@ -36,8 +36,7 @@ export class TrafficHistory {
     if (last !== undefined && atMs - last.atMs < INTERVAL_MS_MIN) return;
     const byNode = new Map<string, Counters>();
     for (const { name, traffic, evictedKeys } of nodes) {
-      const { hits = 0, misses = 0 } = traffic ?? {};
-      if (traffic) byNode.set(name, { ...traffic, hits, misses, evictions: evictedKeys ?? 0 });
+      if (traffic) byNode.set(name, { ...traffic, evictions: evictedKeys ?? 0 });
     }
     this.#last = { atMs, byNode };
     if (last === undefined) return;

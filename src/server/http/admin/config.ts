@@ -127,7 +127,6 @@ const PATCH_DOC: RouteDoc = {
   answer: { description: "The settings after the change.", schema: CONFIG },
   errors: [
     "not_leader",
-    "upgrade_first",
     "too_large",
     "not_enough_replicas",
     "storage_failed",

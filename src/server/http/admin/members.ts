@@ -82,7 +82,6 @@ const CHANGE_ERRORS = [
   "not_leader",
   "unsafe",
   "change_in_progress",
-  "upgrade_first",
   "not_enough_replicas",
   "recovering",
   "stopping",

@@ -56,7 +56,7 @@ function sourceIn(body: string): string {
 
 const NAME = text("greetings", "The library's name.");
 const SOURCE = "#!lua name=greetings\nredis.register_function('greet', function() return 1 end)";
-const ERRORS: ErrorCode[] = ["upgrade_first", "recovering", "quorum_timeout"];
+const ERRORS: ErrorCode[] = ["recovering", "quorum_timeout"];
 
 const LIST_DOC: RouteDoc = {
   tag: "cluster",

@@ -71,12 +71,7 @@ export const WRITE_ERRORS = [
 export const SIZE_ERRORS = ["too_large", "out_of_memory"] as const;
 
 /** Errors that only writes with a precondition, TTL or idempotency key can return. */
-export const PRECONDITION_ERRORS = [
-  "condition_failed",
-  "upgrade_first",
-  "settled_void",
-  "key_reused",
-] as const;
+export const PRECONDITION_ERRORS = ["condition_failed", "settled_void", "key_reused"] as const;
 
 export const KEY = text("greeting");
 export const VERSION = text("1.42", "epoch.sequence");
@@ -241,7 +236,6 @@ export const GET_DOC: RouteDoc = {
     "not_found",
     "condition_failed",
     "wrong_type",
-    "upgrade_first",
     ...UNAVAILABLE,
     "quorum_timeout",
     "leader_changed",

@@ -34,8 +34,7 @@ function delimiter(effect: string): ParameterDoc {
 }
 
 const KEY_OR_NULL = orNull(text(null));
-const READ_ERRORS = ["upgrade_first", "recovering", "overloaded", "storage_failed"] as const;
-const DELETE_ERRORS = ["upgrade_first", ...WRITE_ERRORS] as const;
+const READ_ERRORS = ["recovering", "overloaded", "storage_failed"] as const;
 
 const LISTED = object({
   ...KEY_FIELDS,
@@ -128,7 +127,7 @@ export const DELETE_PREFIX_DOC: RouteDoc = {
     inQuery("progress", flag(false, PROGRESS)),
   ],
   answer: { description: "All keys are deleted.", schema: object({ deleted: whole(3) }) },
-  errors: [...DELETE_ERRORS, "interrupted"],
+  errors: [...WRITE_ERRORS, "interrupted"],
 };
 
 export const DELETE_BATCH_DOC: RouteDoc = {
@@ -137,7 +136,7 @@ export const DELETE_BATCH_DOC: RouteDoc = {
   description: "Internal: the node that serves `DELETE /kv` sends this to each leader.",
   body: { schema: DELETE_STEP },
   answer: { description: "The batch is committed.", schema: DELETED_BATCH },
-  errors: DELETE_ERRORS,
+  errors: WRITE_ERRORS,
 };
 
 export const USAGE_PAGE_DOC: RouteDoc = {

@@ -10,10 +10,7 @@ export const PROGRESS_EVERY_MS = 200;
 export interface ProgressOptions {
   /** The name of the only field in a progress line. */
   readonly field: string;
-  /**
-   * Whether to report progress. By default, the client asks for it with the `Accept` header, which
-   * earlier releases ignore.
-   */
+  /** Whether to report progress. By default, the client asks for it with the `Accept` header. */
   readonly isWanted?: boolean;
   readonly logger: Logger;
 }

@@ -170,5 +170,5 @@ export const SETTLE_DOC: RouteDoc = {
     description: "The final outcome of the request.",
     schema: object({ outcome: choice(OUTCOMES), version: optional(orNull(VERSION)) }),
   },
-  errors: ["upgrade_first", ...WRITE_ERRORS],
+  errors: WRITE_ERRORS,
 };

@@ -84,10 +84,7 @@ const EXAMPLES: Readonly<Record<ErrorCode, Example>> = {
     { partition: 7 },
   ],
   not_empty: "The store already contains keys; restore the backup into an empty group or cluster.",
-  upgrade_first: [
-    "This feature needs a later release on every node; upgrade or start the remaining nodes.",
-    { nodes: ["http://127.0.0.1:5002"] },
-  ],
+  upgrade_first: "w2 runs an earlier release, which the other nodes no longer accept; upgrade it.",
   wrong_type: [
     "The key holds another type of value; delete it first, or use another key.",
     { key: "jobs" },

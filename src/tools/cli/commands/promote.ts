@@ -78,7 +78,7 @@ async function readinessOf(client: NodeClient, flags: TlsFlags) {
   const status = await client.status().catch(asFailure);
   // The election succeeded, whatever has happened to the node since.
   if (status instanceof CommandError) return { ready: false, reason: status.message, advice: "" };
-  if (status.ready) return { ready: true, reason: null, advice: "" };
+  if (!status.reason) return { ready: true, reason: null, advice: "" };
   const advice = lowerQuorum({ ...flags, node: client.url }, status);
   return { ready: false, reason: status.reason, advice };
 }

@@ -29,16 +29,10 @@ const HEADINGS = [
   "RELEASE",
 ];
 
-type Versioned = Pick<StatusAnswer, "release" | "featureLevelMax">;
+type Versioned = Pick<StatusAnswer, "release">;
 
-/**
- * The highest feature level of release 0.7. It identifies that release, because releases before 0.8
- * do not report their version.
- */
-const LEVEL_OF_0_7 = 5;
-
-export function releaseOf({ release, featureLevelMax }: Versioned): string {
-  return release ?? (featureLevelMax === LEVEL_OF_0_7 ? "0.7" : "before 0.7");
+export function releaseOf({ release = "before 0.8" }: Versioned): string {
+  return release;
 }
 
 /** Prints the table after an empty line, unless no node reports these figures. */

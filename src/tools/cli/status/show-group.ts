@@ -25,7 +25,7 @@ export function showGroup(group: Group, options: ClientOptions, silent: Note[] =
   if (leader) {
     printLine(
       `write quorum ${leader.writeQuorum} of ${votingFollowers(leader).length}, ` +
-        `delay ${asDelay(leader.minDelay)}–${asDelay(leader.maxDelay)}, ` +
+        `delay ${leader.minDelay}–${leader.maxDelay}, ` +
         `epoch ${leader.epoch}, committed up to ${leader.commitWatermark}\n`,
     );
   }
@@ -142,8 +142,4 @@ function toJson(member: Member, group: Group): unknown {
     ...(follower ? { asSeenByLeader } : {}),
     problem,
   };
-}
-
-function asDelay(delay: number | string): string {
-  return typeof delay === "number" ? `${delay}ms` : delay;
 }

@@ -152,30 +152,30 @@ test("the command that adds a waiting node gets its own line", () => {
   });
 });
 
+const PREVIOUS = { featureLevel: 7, featureLevelMax: 7 };
+const UPGRADED = { featureLevel: 7, featureLevelMax: 8 };
+
 test("an incomplete upgrade names the members that are old or down", () => {
   const noteFor = (...nodes: readonly Own[]) => {
     const members = nodes.map((status, at) => ({ address: ADDRESSES[at], status }) as Member);
     return upgradeNote({ members, leader: undefined, reportedLeader: null })?.message;
   };
-  expect(noteFor({ upgraded: false }, {}, DOWN)).toContain(
-    "upgrade or start http://b and http://c",
-  );
-  expect(noteFor({ upgraded: true }, { upgraded: false }, DOWN)).toBeUndefined();
-  expect(noteFor({}, {}, {})).toBeUndefined();
-  expect(noteFor({ blank: true, featureLevel: 0, featureLevelMax: 5 }, DOWN)).toBeUndefined();
+  expect(noteFor(UPGRADED, PREVIOUS, DOWN)).toContain("upgrade or start http://b and http://c");
+  expect(noteFor({ ...UPGRADED, featureLevel: 8 }, UPGRADED, DOWN)).toBeUndefined();
+  expect(noteFor(PREVIOUS, PREVIOUS, DOWN)).toBeUndefined();
+  expect(noteFor({ ...UPGRADED, blank: true }, DOWN)).toBeUndefined();
 });
 
 test("an upgraded node that is not connected is awaited only if the leader is upgraded too", () => {
-  const upgraded = { featureLevel: 4, featureLevelMax: 5 };
   const noteFor = (ofLeader: Own) => {
     const members = [
       { address: "http://a", status: ofLeader },
-      { address: "http://b", status: upgraded, follower: { connected: false } },
+      { address: "http://b", status: UPGRADED, follower: { connected: false } },
     ] as Member[];
     return upgradeNote({ members, leader: members[0], reportedLeader: null })?.message;
   };
-  expect(noteFor({ upgraded: true })).toContain("upgrade or start http://a.");
-  expect(noteFor(upgraded)).toContain("upgrade or start http://b.");
+  expect(noteFor(PREVIOUS)).toContain("upgrade or start http://a.");
+  expect(noteFor(UPGRADED)).toContain("upgrade or start http://b.");
 });
 
 test("members that share a name get a warning, unless it is that of their role", () => {

@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import { size } from "#base/text/words.ts";
 import type { MemoryStatus } from "#core/contracts/api/memory.ts";
 import { type NodeResources, resourceWarnings } from "#server/diagnosis/resources.ts";
-import { releaseOf, resourcesJson } from "#tools/cli/status/common.ts";
+import { resourcesJson } from "#tools/cli/status/common.ts";
 
 function memory(change: Partial<MemoryStatus> = {}): MemoryStatus {
   const counts = { residentBytes: 0, evictedKeys: 0, refusedWrites: 0 };
@@ -63,10 +63,8 @@ test("nodes of earlier releases cause none", () => {
   expect(resourceWarnings([{ node: "old", durable: true }])).toEqual([]);
 });
 
-test("the release is inferred for an older node, and null for an unreachable one", () => {
-  expect(releaseOf({ release: "0.8.1", featureLevelMax: 6 })).toBe("0.8.1");
-  expect(releaseOf({ featureLevelMax: 5 })).toBe("0.7");
-  expect(releaseOf({ featureLevelMax: 4 })).toBe("before 0.7");
+test("a node that names no release is old, and an unreachable one has none", () => {
+  expect(resourcesJson({ node: "old", durable: true }).release).toBe("before 0.8");
   expect(resourcesJson(undefined).release).toBeNull();
 });
 

@@ -8,11 +8,8 @@ import type { Page } from "./collection-pages.ts";
 import type { RedisCommand, RedisConnection } from "./connection.ts";
 
 const PERSISTENT = -1;
-/**
- * Matches the errors of a server that does not support HPTTL. The second pattern comes from a
- * kvnode group that is not fully upgraded.
- */
-const NO_COMMAND = /^ERR unknown command|need 0\.6 or later/i;
+/** Matches the error of a server that does not support HPTTL. */
+const NO_COMMAND = /^ERR unknown command/i;
 const lacksCommand = new WeakSet<RedisConnection>();
 
 /** Sets `expiresAtMs` in the pages of hashes. A field that is gone by now counts as expired. */
