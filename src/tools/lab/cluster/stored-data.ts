@@ -36,8 +36,8 @@ export function withStoredSize(plan: ClusterPlan, storedMembers: StoredMembers):
 }
 
 /**
- * In release 0.1, `--auto-failover` ran a controller with one partition. Returns the plan that opens
- * such a data directory, or undefined for any other.
+ * In release 0.1, `--auto-failover` ran a controller with one partition. Returns the plan that
+ * opens such a data directory, or undefined for any other.
  */
 export function planWithController(options: ClusterOptions): ClusterPlan | undefined {
   const shared = sharedEnvironment(options);
