@@ -13,7 +13,11 @@ import { storedKey } from "#core/entries/keys/databases.ts";
 import { planRepair } from "#core/entries/repair/repair.ts";
 import { ReadView } from "#core/replication/follower/read-view.ts";
 import { limitFor } from "#core/replication/resources/memory.ts";
-import { FLUSH_OPTIONS, isSweeping } from "#server/redis/commands/keys/flush-call.ts";
+import {
+  FLUSH_OPTIONS,
+  isSweeping,
+  mayReplyEarly,
+} from "#server/redis/commands/keys/flush-call.ts";
 import { callBy } from "#server/redis/commands/toolkit/plans.ts";
 import { createInterpreter } from "#server/redis/interpreter/interpreter.ts";
 import { Snapshot } from "#server/redis-files/snapshot.ts";
@@ -45,11 +49,13 @@ async function startGroup(maxMemoryBytes?: number) {
     group.outcome(service.execute({ conditions, operations, unversioned: true }));
   const ask = async (line: string | string[]) =>
     (await execute(operationsOf(line, server))).results[0]?.value;
+  /** Resolves to whether the flush has written a mark. */
   async function flush({ name = "FLUSHDB", prefix = "", keysMax = 0 } = {}) {
     const token = { name: "app", role: "write", prefix } as const;
-    const args = [name, FLUSH_OPTIONS.mayMark, `${keysMax}`];
+    const args = [name, FLUSH_OPTIONS.mayMark, `${keysMax}`, `${keysMax}`];
     const call = callBy({ ...SESSION, token }, { keys: [], args, writes: true });
-    return isSweeping((await execute([call])).results);
+    const { results } = await execute([call]);
+    return isSweeping(results) || mayReplyEarly(results);
   }
   const running = () => group.members.filter((member) => member.running);
   async function sweep() {
@@ -155,7 +161,7 @@ test.each([
   await ask("HPEXPIRE hash 200 FIELDS 1 old");
   const send = (operations: readonly Operation[]) =>
     service.execute({ conditions: [], operations, unversioned: true });
-  const args = ["FLUSHDB", FLUSH_OPTIONS.mayMark, "0"];
+  const args = ["FLUSHDB", FLUSH_OPTIONS.mayMark, "0", "0"];
   // While the mark is uncommitted, the field's removal queues behind HSET, and joins its batch.
   group.stall(0, 1);
   const answers = Promise.all([

@@ -34,7 +34,7 @@ describe("a group", () => {
     expect(await group.flush({ prefix: "old:" })).toBe("sweeping");
   });
 
-  test("with a member that its leader has never met replies early, and keeps the mark", async () => {
+  test("replies early, and keeps the mark for a member that it has never met", async () => {
     const group = await start();
     group.stopFollowers(1);
     group.leader.restart();

@@ -18,8 +18,8 @@ export const FLUSH_OPTIONS = {
   withKeys: "WITHKEYS",
   /**
    * Allows a flush mark, which hides the keys until a background sweep has deleted them. Two limits
-   * follow, up to which the keys are deleted at once, without a mark. The first applies if the reply
-   * would wait for the sweep, and the second if it would not.
+   * follow, up to which the keys are deleted at once, without a mark. The first applies if the
+   * reply would wait for the sweep, and the second if it would not.
    */
   mayMark: "MAYMARK",
   /** Flushes nothing, and only asks whether a sweep is still deleting flushed keys. */

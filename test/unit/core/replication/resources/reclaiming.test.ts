@@ -68,7 +68,7 @@ async function startGroup(settings: Partial<NodeSettings> = {}, options: GroupOp
     await group.outcome(start(commands.flatMap((words) => operationsOf(words, server))));
   }
   async function flushWithMark() {
-    const args = ["FLUSHDB", FLUSH_OPTIONS.mayMark, "0"];
+    const args = ["FLUSHDB", FLUSH_OPTIONS.mayMark, "0", "0"];
     await group.outcome(start([callBy(SESSION, { keys: [], args, writes: true })]));
   }
   return { group, start, send, ask, askAtOnce, flushWithMark, pause, memory, fill, fillHash };
