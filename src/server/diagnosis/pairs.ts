@@ -34,7 +34,9 @@ export function pairWarnings(nodes: readonly PairedNode[]): Note[] {
       note(
         `warning: ${same.length > 1 ? "The nodes" : "The node"} ` +
           `${same.map((one) => one.name).join(", ")} can't connect to ` +
-          `${nodeInSentence(name)} at ${address} (${reason}). Check the firewall between them.`,
+          `${nodeInSentence(name)} at ${address} (${reason}).` +
+          // A node that refuses a link has said what to do.
+          (reason?.startsWith("refused: ") ? "" : " Check the firewall between them."),
       ),
     );
   });

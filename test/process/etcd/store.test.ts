@@ -1,8 +1,11 @@
 /** The controllers' store against a real etcd: atomic commits, fencing, failover and bad input. */
 import { afterAll, beforeAll, describe, expect, spyOn, test } from "bun:test";
+import type { ControllerName } from "#core/contracts/api/status.ts";
 import type { RecordChange } from "#core/contracts/interfaces/controller-store.ts";
 import type { ControllerLeadership } from "#core/contracts/interfaces/shared-store.ts";
+import { levelRecord } from "#core/controller/records.ts";
 import { EtcdClient } from "#core/storage/etcd/client.ts";
+import { bytesOf, encode, type RangeResponse } from "#core/storage/etcd/requests.ts";
 import { EtcdStore } from "#core/storage/etcd/store.ts";
 import { Credentials } from "../../support/processes/credentials.ts";
 import {
@@ -55,6 +58,35 @@ describe.skipIf(!HAS_ETCD)("the store in etcd", () => {
       commit: (changes) => leadership.commit(changes),
       reload: async () => (await lead(store).finally(() => store.close())).records,
     };
+  });
+
+  test("has a format from level 8 on that 1.0.0-rc.2 refuses, and keeps it", async () => {
+    const store = new EtcdStore({ endpoints: [etcd.url] }, "levels");
+    const client = new EtcdClient({ endpoints: [etcd.url] });
+    const formats: number[] = [];
+    for (const change of [levelRecord(7), levelRecord(8), worker("w1")]) {
+      await (await lead(store)).leadership.commit([change]);
+      const key = encode("/kvnode/levels/head");
+      const { kvs = [] } = await client.call<RangeResponse>("/v3/kv/range", { key });
+      formats.push(...kvs.map((head) => JSON.parse(bytesOf(head).toString()).format));
+    }
+    expect(formats).toEqual([1, 2, 2]);
+    for (const open of [store, client]) open.close();
+  });
+
+  test("tells the level of each standby, which is 7 if it names none", async () => {
+    const store = new EtcdStore({ endpoints: [etcd.url] }, "standbys");
+    const [old, upgraded] = ["a", "b"].map((id) => ({ id, address: `http://${id}` })) as [
+      ControllerName,
+      ControllerName,
+    ];
+    await etcd.put("/kvnode/standbys/standbys/a http://a", JSON.stringify(old));
+    await store.standBy({ ...upgraded, featureLevelMax: 8 }, 60_000);
+    expect((await store.observe()).standbys).toEqual([
+      { ...old, featureLevelMax: 7 },
+      { ...upgraded, featureLevelMax: 8 },
+    ]);
+    store.close();
   });
 
   test("lets only one of two candidates lead", async () => {
@@ -112,7 +144,7 @@ describe.skipIf(!HAS_ETCD)("the store in etcd", () => {
     await expect(lead(store)).rejects.toThrow("/kvnode/damaged/ in etcd are damaged");
     await etcd.put("/kvnode/damaged/head", "hello");
     expect(await failureOf(store)).toContain("written by another program");
-    await etcd.put("/kvnode/damaged/head", '{"format":2}');
+    await etcd.put("/kvnode/damaged/head", '{"format":3}');
     expect(await failureOf(store)).toContain("upgrade this controller");
   });
 

@@ -5,6 +5,7 @@
 
 import { type Logger, silentLogger } from "#base/logging/log.ts";
 import { runAtOnce } from "#base/scheduling/time-slice.ts";
+import type { Proposer } from "#core/contracts/interfaces/proposer.ts";
 import type { OperatorFile, Storage } from "#core/contracts/interfaces/storage.ts";
 import type { Build } from "#core/contracts/protocol/replica-state.ts";
 import { createEngine } from "#core/engine/engine.ts";
@@ -46,6 +47,8 @@ export class Member {
   readonly settings: NodeSettings;
   /** How far its wall clock is ahead of the true time. It may be changed at any moment. */
   wallAheadMs = 0;
+  /** What the engine saw of this node when it last led. */
+  proposer: Proposer | undefined;
   /** The build of the next node that starts here. Without one, it exchanges no images. */
   build: Build | undefined;
   readonly #cluster: MemoryCluster;
@@ -78,7 +81,10 @@ export class Member {
     const { clock, network, nextRandom, createStorage, createFile, logger } = this.#cluster;
     const settings = { ...this.settings, ...change };
     const node = new Node({
-      createEngine: (leader) => createEngine(leader, this.interpreter),
+      createEngine: (leader) => {
+        this.proposer = leader;
+        return createEngine(leader, this.interpreter);
+      },
       settings,
       build: this.build,
       clock: withWallClock(clock, () => this.wallAheadMs),

@@ -6,7 +6,7 @@ import { levelChange } from "#core/contracts/interfaces/storage.ts";
 import { FEATURE_LEVEL_MAX, FEATURE_LEVEL_MIN } from "#core/contracts/protocol/protocol.ts";
 import { type KeptStorages, keptStorages } from "../../../support/in-process/kept-storages.ts";
 import {
-  type Member,
+  Member,
   MemoryCluster,
   startMemoryCluster,
 } from "../../../support/in-process/memory-cluster.ts";
@@ -195,7 +195,40 @@ describe("a group at level 6", () => {
 
 test("a group of one gets it at once", async () => {
   const group = await startMemoryCluster({ followers: 0, writeQuorum: 0 });
-  expect(group.leader.node.featureLevel).toBe(NEXT);
+  expect(group.leader.proposer?.featureLevel).toBe(NEXT);
+});
+
+test("the engine gets a level that its node has learned only after the followers", async () => {
+  const group = new Mixed();
+  const { leader } = group;
+  leader.start();
+  group.follower(0).start();
+  await group.clock.advance(10_000);
+  leader.node.builds.level.raise(NEXT);
+  expect(leader.proposer?.featureLevel).toBe(NOW);
+  await group.untilHolds(() => group.follower(0).node.featureLevel === NEXT);
+  expect(leader.proposer?.featureLevel).toBe(NEXT);
+});
+
+test("a learner holds it back", async () => {
+  const group = new Mixed();
+  for (const member of group.members)
+    group.restart(member, member === group.follower(1) ? "old" : "new");
+  await group.clock.advance(5_000);
+  const learner = new Member(group, {
+    ...group.follower(0).settings,
+    nodeId: "learner",
+    address: "http://learner",
+  });
+  group.restart(learner, "old");
+  await group.outcome(
+    group.leader.service.members!.add(learner.settings.address, { readOnly: true }),
+  );
+  group.restart(group.follower(1), "new");
+  await group.clock.advance(5_000);
+  expect(group.leader.node.featureLevel).toBe(NOW);
+  group.restart(learner, "new");
+  await group.untilMarked();
 });
 
 test("a member that has never started holds it back", async () => {
