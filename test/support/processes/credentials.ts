@@ -7,11 +7,8 @@ import {
   hashOfToken,
   TOKENS_HEADING,
 } from "#server/security/tokens-file.ts";
-import {
-  type CertificateOrder,
-  issueCertificate,
-  type KeyPair,
-} from "#tools/cli/certificates/issue.ts";
+import type { CertificateOrder, KeyPair } from "#tools/cli/certificates/issue.ts";
+import { issueSync } from "./issue-sync.ts";
 
 const DAY_MS = 86_400_000;
 
@@ -29,7 +26,7 @@ export type Holder = keyof typeof HOLDERS;
 export const HOLDER_NAMES = Object.keys(HOLDERS) as Holder[];
 
 export class Credentials {
-  readonly authority = issueCertificate({ name: `test ${crypto.randomUUID()}`, ...validity() });
+  readonly authority = issueSync({ name: `test ${crypto.randomUUID()}`, ...validity() });
   readonly tokens = Object.fromEntries(HOLDER_NAMES.map((name) => [name, createToken()])) as Record<
     Holder,
     string
@@ -64,7 +61,7 @@ export class Credentials {
   issue(order: Partial<CertificateOrder> = {}): KeyPair {
     const { authority } = this;
     const hosts = ["127.0.0.1", "localhost"];
-    return issueCertificate({ name: "node", hosts, authority, ...validity(), ...order });
+    return issueSync({ name: "node", hosts, authority, ...validity(), ...order });
   }
 
   /** Replaces the nodes' certificate and key. */

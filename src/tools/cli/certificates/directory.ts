@@ -23,18 +23,18 @@ export interface DirectoryOrder {
 }
 
 /** Yields one line of output after writing each certificate and its key. */
-export function* writeCertificates(order: DirectoryOrder): Generator<string> {
+export async function* writeCertificates(order: DirectoryOrder): AsyncGenerator<string> {
   const { directory, days, client } = order;
   mkdirSync(directory, { recursive: true });
   const ca = join(directory, "ca");
   const node = join(directory, "node.pem");
   const isKept = existsSync(`${ca}.pem`) || existsSync(`${ca}.key`);
-  const authority = isKept ? readAuthority(ca) : createAuthority(ca);
+  const authority = isKept ? readAuthority(ca) : await createAuthority(ca);
   yield `${ca}.pem and ca.key: ${isKept ? "the existing CA" : "a new CA"}`;
   const lastMs = new X509Certificate(authority.cert).validToDate.getTime();
   const valid = validUntil(Math.min(lastMs, Date.now() + days * DAY_MS));
-  function write(name: string, hosts: readonly string[]): string {
-    const { cert, key } = issueCertificate({ name, hosts, authority, ...valid });
+  async function write(name: string, hosts: readonly string[]): Promise<string> {
+    const { cert, key } = await issueCertificate({ name, hosts, authority, ...valid });
     const stem = join(directory, name);
     replaceFile(`${stem}.key`, key, 0o600);
     replaceFile(`${stem}.pem`, cert, 0o644);
@@ -48,10 +48,13 @@ export function* writeCertificates(order: DirectoryOrder): Generator<string> {
   if (client !== undefined) yield write(client, []);
 }
 
-function createAuthority(stem: string): KeyPair {
+async function createAuthority(stem: string): Promise<KeyPair> {
   // During a CA rotation, one file holds both CAs, so their names must differ.
   const name = `kvnode authority ${randomBytes(4).toString("hex")}`;
-  const pair = issueCertificate({ name, ...validUntil(Date.now() + AUTHORITY_DAYS * DAY_MS) });
+  const pair = await issueCertificate({
+    name,
+    ...validUntil(Date.now() + AUTHORITY_DAYS * DAY_MS),
+  });
   writeFileSync(`${stem}.key`, pair.key, { flag: "wx", mode: 0o600 });
   writeFileSync(`${stem}.pem`, pair.cert, { flag: "wx" });
   return pair;

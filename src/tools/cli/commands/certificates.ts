@@ -45,7 +45,7 @@ async function certificates(hosts: string[], options: CertificatesOptions): Prom
   // Loaded lazily, because its libraries would slow down the start of every other command.
   const { writeCertificates } = await import("../certificates/directory.ts");
   try {
-    for (const line of writeCertificates({ ...options, directory, hosts })) printLine(line);
+    for await (const line of writeCertificates({ ...options, directory, hosts })) printLine(line);
   } catch (error) {
     throw explainFileError(error, directory);
   }

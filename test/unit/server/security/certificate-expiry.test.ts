@@ -5,7 +5,8 @@ import { join } from "node:path";
 import { VirtualClock } from "#playground/simulation/virtual-clock.ts";
 import { ExpiryWatch } from "#server/security/certificate-expiry.ts";
 import { Certificates } from "#server/security/certificates.ts";
-import { issueCertificate, type KeyPair } from "#tools/cli/certificates/issue.ts";
+import type { KeyPair } from "#tools/cli/certificates/issue.ts";
+import { issueSync } from "../../../support/processes/issue-sync.ts";
 import { temporaryDirectories } from "../../../support/runner/temporary-directory.ts";
 import { waitUntil } from "../../../support/runner/wait-until.ts";
 import { recordedLog } from "../../../support/stand-ins/recorded-log.ts";
@@ -20,7 +21,7 @@ function issue(
   nowMs = Date.now(),
 ) {
   const [notBefore, notAfter] = [new Date(nowMs + from * DAY_MS), new Date(nowMs + to * DAY_MS)];
-  return issueCertificate({ name, notBefore, notAfter, ...(authority && { authority }) });
+  return issueSync({ name, notBefore, notAfter, ...(authority && { authority }) });
 }
 
 function setUp() {
