@@ -1,11 +1,11 @@
 /** `kvnode restore`: checks a backup, and writes it into an empty group or cluster. */
 
 import type { Command } from "commander";
+import { linesOf } from "#base/net/lines.ts";
 import { CommandError, EXIT, UsageError } from "#base/process/exit-code.ts";
 import { kvnode, kvnodeAtNode } from "#base/text/terms.ts";
 import { size } from "#base/text/words.ts";
 import { type BackupEnd, isLibraryLine, isMemberLine, RESET } from "#core/contracts/api/backup.ts";
-import { linesOf } from "../io/input.ts";
 import { count, Progress, printable, printJson, printLine, printNote } from "../io/output.ts";
 import { IndeterminateError, isIndeterminate } from "../nodes/errors.ts";
 import type { NodeClient } from "../nodes/node-client.ts";
@@ -152,13 +152,15 @@ async function* linesIn(
   let resets = 0;
   const progress = new Progress();
   try {
-    for await (const line of linesOf(unchanged(source, end))) {
-      number += 1;
-      if (number === 1 || number > last) continue;
-      if (number % 1_000 === 0)
-        progress.showText(`${doing}: ${Math.floor((100 * number) / last)} %`);
-      if (line === RESET) resets += 1;
-      else if (resets === end.resets && !isLibraryLine(line)) yield [line, number];
+    for await (const lines of linesOf(unchanged(source, end))) {
+      for (const line of lines) {
+        number += 1;
+        if (number === 1 || number > last) continue;
+        if (number % 1_000 === 0)
+          progress.showText(`${doing}: ${Math.floor((100 * number) / last)} %`);
+        if (line === RESET) resets += 1;
+        else if (resets === end.resets && !isLibraryLine(line)) yield [line, number];
+      }
     }
   } finally {
     progress.clear();

@@ -12,7 +12,7 @@ export function textOf(bytes: Uint8Array, source: string): string {
 }
 
 /** Checks the byte-order mark, because PowerShell's `>` writes UTF-16. */
-export function markedEncoding([first, second]: Uint8Array): "utf-16le" | "utf-16be" | undefined {
+function markedEncoding([first, second]: Uint8Array): "utf-16le" | "utf-16be" | undefined {
   if (first === 0xff && second === 0xfe) return "utf-16le";
   return first === 0xfe && second === 0xff ? "utf-16be" : undefined;
 }
@@ -49,23 +49,6 @@ export async function readBytes(file: string): Promise<Uint8Array> {
 export function unreadable(file: string, error: unknown): CommandError {
   const { code, message } = error as NodeJS.ErrnoException;
   return new UsageError(`${file} can't be read: ${REASONS[code ?? ""] ?? message}.`);
-}
-
-/** Only a line feed ends a line, and it is removed. */
-export async function* linesOf(
-  stream: AsyncIterable<Uint8Array>,
-  { fatal = true } = {},
-): AsyncGenerator<string> {
-  const decoder = new TextDecoder("utf-8", { fatal, ignoreBOM: true });
-  let rest = "";
-  for await (const bytes of stream) {
-    const lines = decoder.decode(bytes, { stream: true }).split("\n");
-    // Splitting only the new text keeps a long line from being copied for each chunk.
-    lines[0] = rest + lines[0];
-    rest = lines.pop() ?? "";
-    yield* lines;
-  }
-  if (rest !== "") yield rest;
 }
 
 /**

@@ -3,12 +3,12 @@
 import { isBinaryKey, keyIn, keyToBase64Url } from "#base/encoding/binary-keys.ts";
 import { elementTexts, memberTexts } from "#base/encoding/json-text.ts";
 import { hasScores } from "#base/keyspace/collection-types.ts";
+import { linesOf } from "#base/net/lines.ts";
 import { pushAll } from "#base/structures/arrays.ts";
 import type { CollectionMember } from "#core/entries/collections/member-entry.ts";
 import { bytesFromJson, memberToJson } from "#core/entries/collections/member-json.ts";
 import { historyIn } from "#core/entries/collections/stream-history.ts";
 import type { Query } from "../../client/keys.ts";
-import { linesOf } from "../io/input.ts";
 import { printNote } from "../io/output.ts";
 import { ForbiddenError, ignoreForbidden } from "../nodes/errors.ts";
 import { keyPath, listPages, type NodeClient, requestKeys } from "../nodes/node-client.ts";
@@ -59,8 +59,9 @@ export async function downloadSorted(
 ) {
   await client.connect();
   const check = new BackupCheck(`The response of ${client.url}`);
-  const lines = linesOf(downloadBackup(client, check, options));
-  for await (const line of lines) backup.add(line, options.prefix);
+  for await (const lines of linesOf(downloadBackup(client, check, options))) {
+    for (const line of lines) backup.add(line, options.prefix);
+  }
   const libraries = options.prefix === "" ? [...check.libraries.values()] : [];
   return { momentMs: check.end().moment, madeMs: Date.parse(check.head?.made ?? ""), libraries };
 }

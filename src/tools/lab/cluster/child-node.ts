@@ -1,8 +1,8 @@
 /** One node of a local cluster as a child process. */
 
+import { linesOf } from "#base/net/lines.ts";
 import { kvnode } from "#base/text/terms.ts";
 import type { LinkRule } from "#server/contracts/link-rules.ts";
-import { linesOf } from "../../cli/io/input.ts";
 import { LINK_RULES, RULES_HOLD, STOP_WITH_STDIN } from "../../cli/parent.ts";
 import { PROGRAM, selfCommand } from "../../cli/process.ts";
 import type { NodePlan } from "./node-plan.ts";
@@ -44,15 +44,17 @@ export class ChildNode {
     this.plan = plan;
     this.pid = child.pid;
     this.#child = child;
-    const lines = [child.stdout, child.stderr].map(async (stream) => {
-      for await (const line of linesOf(stream, { fatal: false })) {
-        if (line === RULES_HOLD) this.#pendingRules.shift()?.();
-        else takeLine(line);
+    const read = [child.stdout, child.stderr].map(async (stream) => {
+      for await (const lines of linesOf(stream, { isLenient: true })) {
+        for (const line of lines) {
+          if (line === RULES_HOLD) this.#pendingRules.shift()?.();
+          else takeLine(line);
+        }
       }
     });
     this.ended = child.exited.then(async () => {
       this.#running = false;
-      await Promise.all(lines);
+      await Promise.all(read);
       return child.signalCode === null ? `with code ${child.exitCode}` : `on ${child.signalCode}`;
     });
   }
