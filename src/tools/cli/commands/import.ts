@@ -4,8 +4,7 @@ import { type Command, Option } from "commander";
 import { UsageError } from "#base/process/exit-code.ts";
 import { kvnode } from "#base/text/terms.ts";
 import { type FollowOptions, followRedis } from "../import/follow/follow.ts";
-import { type FileImportOptions, importFile } from "../import/import-file.ts";
-import { openInput } from "../import/open-input.ts";
+import type { FileImportOptions } from "../import/import-file.ts";
 import { importRedis } from "../import/redis/import-redis.ts";
 import { addKeyOptions, parseCount } from "../options/client-options.ts";
 import { durationOption } from "../options/writes.ts";
@@ -94,9 +93,15 @@ async function runImport(file: string | undefined, options: ImportOptions, table
       "Specify one source: a file, - for standard input, or --from redis://HOST:PORT.",
     );
   }
-  const input = await openInput(file, options.format);
-  if ("bytes" in input) return importFile(file, input, options);
+  // Loaded lazily, because the parsers would slow down the start of every other command.
+  const { openInput } = await import("../import/open-input.ts");
+  using cleanup = new DisposableStack();
+  const input = await openInput(file, options.format, cleanup);
+  if ("bytes" in input) {
+    const { importFile } = await import("../import/import-file.ts");
+    return await importFile(input, options);
+  }
   if (tableFlag) throw new UsageError(`${tableFlag} does not apply to Redis's files; remove it.`);
   const { importRedisFiles } = await import("../import/redis-files/import-files.ts");
-  return importRedisFiles(file, input.redis, options);
+  return await importRedisFiles(file, input.redis, options);
 }

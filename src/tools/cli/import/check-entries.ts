@@ -1,31 +1,84 @@
 /** Checks every entry of a file before the first one is written. */
 
 import { succeeds } from "#base/attempt.ts";
-import { KEY_BYTES_MAX, printableKey, TEXT_KEY_BYTES_MAX } from "#base/encoding/binary-keys.ts";
+import {
+  bytesOfKey,
+  KEY_BYTES_MAX,
+  printableKey,
+  TEXT_KEY_BYTES_MAX,
+} from "#base/encoding/binary-keys.ts";
 import { findUnkeepable, tryParse } from "#base/encoding/json-text.ts";
 import { readDuration, readMs } from "#base/text/duration.ts";
-import { checkKey } from "#core/contracts/requests/keys.ts";
+import { checkKey, keyOfBytes } from "#core/contracts/requests/keys.ts";
 import { TTL_MS_MAX, TTL_YEARS_MAX } from "#core/contracts/requests/transaction.ts";
 import { selectedDatabase } from "../nodes/database.ts";
+import { largestMemberOf, valueBytesOf } from "../transfer/operations.ts";
+import type { ByteFile } from "./byte-file.ts";
 import { type FileEntry, quote, WrongFile } from "./input-file.ts";
+import { emptyList, type Scratch } from "./scratch.ts";
 
-/** Throws WrongFile for an entry that no node would accept, and for a duplicate key. */
-export function checkEntries(entries: readonly FileEntry[]): void {
-  const lines = new Map<string, number>();
-  for (const entry of entries) {
-    const { key, value, raw, ttl, line } = entry;
+/** Roughly the size of an entry as JSON, without its key and its contents. */
+const ENTRY_BYTES = 40;
+
+/** The entry with the largest value or member, and that size as MAX_VALUE_BYTES counts it. */
+export type Largest = ReturnType<typeof largestMemberOf> & { readonly entry: FileEntry };
+
+/** The entries of a file, in order. They are written from here, so the file is read only once. */
+export class CheckedEntries implements Iterable<FileEntry> {
+  readonly #text: ByteFile;
+  readonly #scratch: Scratch;
+  readonly #list = emptyList<FileEntry>();
+  readonly databases = new Set<number>();
+  largest: Largest | undefined;
+
+  constructor(text: ByteFile, scratch: Scratch) {
+    this.#text = text;
+    this.#scratch = scratch;
+  }
+
+  get length(): number {
+    return this.#list.length;
+  }
+
+  /** Throws WrongFile for an entry that no node would accept. */
+  add(entry: FileEntry): void {
+    const { db = selectedDatabase(), key, value, raw, ttl, collection, at } = entry;
     const problem =
       (entry.isBinary ? undefined : keyProblem(key)) ??
       (ttl === undefined ? undefined : ttlProblem(ttl)) ??
       (raw ? base64Problem(value) : jsonProblem(value));
-    if (problem !== undefined) throw new WrongFile(`${problem}.`, line);
-    const place = `${entry.db ?? selectedDatabase()} ${key}`;
-    const first = lines.get(place);
-    if (first !== undefined) {
-      const what = `the key ${quote(printableKey(key))} already appears in line ${first}`;
-      throw new WrongFile(`${what}; keep only one of them.`, line);
+    if (problem !== undefined) throw new WrongFile(`${problem}.`, at);
+    this.databases.add(db);
+    this.#measure(entry);
+    this.#scratch.addName("keys", bytesOfKey(key), db, at);
+    const bytes = ENTRY_BYTES + key.length + value.length + (collection?.members.tailBytes ?? 0);
+    this.#scratch.push(this.#list, entry, bytes);
+  }
+
+  /** Throws WrongFile for a duplicate key, or a duplicate member of a collection. */
+  checkRepeats(): void {
+    const member = this.#scratch.findRepeat("members");
+    if (member !== undefined) {
+      const what = `member ${member.second} repeats member ${member.first}`;
+      throw new WrongFile(`${what}; keep only one of them.`, member.scope);
     }
-    lines.set(place, line);
+    const key = this.#scratch.findRepeat("keys");
+    if (key === undefined) return;
+    const name = quote(printableKey(keyOfBytes(key.name)));
+    const what = `the key ${name} already appears in line ${this.#text.lineAt(key.first)}`;
+    throw new WrongFile(`${what}; keep only one of them.`, key.second);
+  }
+
+  [Symbol.iterator](): Generator<FileEntry> {
+    return this.#scratch.items(this.#list);
+  }
+
+  #measure(entry: FileEntry): void {
+    const { collection } = entry;
+    const { bytes, member } = collection
+      ? largestMemberOf({ ...collection, members: this.#scratch.items(collection.members) })
+      : { bytes: valueBytesOf(entry), member: undefined };
+    if (bytes > (this.largest?.bytes ?? -1)) this.largest = { entry, bytes, member };
   }
 }
 

@@ -1,136 +1,105 @@
-/**
- * Decodes a file by its byte-order mark, as UTF-8, or with --encoding. It never guesses, and
- * explains what to do with common file types that cannot be imported.
- */
-
-import { isAscii, isUtf8 } from "node:buffer";
+/** Turns a file into UTF-8. Its encoding is that of its byte-order mark, --encoding, or UTF-8. */
+import { isUtf8 } from "node:buffer";
 import iconv from "iconv-lite";
 import { UsageError } from "#base/process/exit-code.ts";
-import { kvnode, kvnodeAtNode } from "#base/text/terms.ts";
-import { markedEncoding } from "../io/input.ts";
+import { ByteFile } from "./byte-file.ts";
 import { WrongFile } from "./input-file.ts";
 
-const LINE_FEED = 0x0a;
-const REPLACEMENT = "\ufffd";
-/** How much of a file is sampled for zero bytes, which reveal UTF-16 or a binary file. */
-const SAMPLE_BYTES = 1_024;
+/** In hex. That of UTF-32LE starts with that of UTF-16LE, so it comes first. */
+const BYTE_ORDER_MARKS = [
+  ["efbbbf", "utf-8"],
+  ["fffe0000", "utf-32le"],
+  ["0000feff", "utf-32be"],
+  ["fffe", "utf-16le"],
+  ["feff", "utf-16be"],
+] as const;
 
-/** The text without its byte-order mark. Throws WrongFile for bytes that do not decode. */
-export function decodeText(bytes: Uint8Array, encoding?: string): string {
-  const text = encoding === undefined ? decodeUnicode(bytes) : decodeAs(bytes, encoding);
-  // An interrupted download or a crash leaves a file of the full size that ends with zeros.
-  if (text.endsWith("\0")) {
-    throw new WrongFile("it ends with zero bytes, so it is incomplete or not a text file.");
-  }
-  return text;
+/** How much of a refused file is searched for zero bytes, to choose the advice. */
+const HEAD_BYTES = 1_024;
+
+export interface Decoded {
+  /** Invalid input has left bytes in it that are not UTF-8, which `checkText` reports. */
+  readonly text: ByteFile;
+  /** The offset after the byte-order mark. */
+  readonly start: number;
+  readonly encoding: string;
 }
 
-function decodeUnicode(bytes: Uint8Array): string {
-  if (/^(fffe0000|0000feff)$/.test(Buffer.from(bytes.subarray(0, 4)).toString("hex"))) {
-    return decodeAs(bytes, "utf-32");
-  }
-  const encoding = markedEncoding(bytes) ?? unmarkedUtf16(bytes) ?? "utf-8";
-  if (encoding === "utf-8" && !isUtf8(bytes)) {
-    if (bytes.subarray(0, SAMPLE_BYTES).includes(0)) {
-      throw new WrongFile("this is a binary file; kvnode imports CSV, TSV and JSON.");
-    }
-    throw new WrongFile(
-      "the text is not valid UTF-8; save the file as UTF-8, or name its encoding, such as " +
-        "--encoding windows-1252.",
-      firstInvalidLine(bytes),
-    );
-  }
-  try {
-    return new TextDecoder(encoding, { fatal: true }).decode(bytes);
-  } catch {
-    throw new WrongFile(
-      encoding === "utf-8"
-        ? "it is too large to import at once; split it into several files."
-        : `it starts as ${encoding} but is truncated or damaged; save the file again.`,
-    );
-  }
-}
-
-function decodeAs(bytes: Uint8Array, encoding: string): string {
+/** UTF-8 is returned without a copy. */
+export async function decodeText(bytes: ByteFile, given: string | undefined): Promise<Decoded> {
+  const magic = bytes.bytes(0, 4).toString("hex");
+  const [mark = "", encoding = given ?? "utf-8"] =
+    BYTE_ORDER_MARKS.find(([mark]) => magic.startsWith(mark)) ?? [];
+  if (/^utf-?8$/i.test(encoding)) return { text: bytes, start: mark.length / 2, encoding: "utf-8" };
   if (!iconv.encodingExists(encoding)) {
     throw new UsageError(
       `The encoding ${JSON.stringify(encoding)} is unknown; common ones are windows-1252, cp850, ` +
         "macintosh, shift_jis, gb18030 and utf-16le.",
     );
   }
-  const text = iconv.decode(Buffer.from(bytes), encoding);
-  // Decoding UTF-8 with a single-byte encoding would turn each "ü" into "Ã¼". Text that really has
-  // such an encoding is hardly ever valid UTF-8, so --encoding must be wrong.
-  if (text.length === bytes.length && !isAscii(bytes) && isUtf8(bytes)) {
-    throw new WrongFile(`the text is UTF-8, not ${encoding}; leave out --encoding.`);
+  return { text: await ByteFile.from(transcode(bytes, encoding)), start: 0, encoding };
+}
+
+/** Marks an invalid character, and is never part of UTF-8. */
+const INVALID = Uint8Array.of(0xff);
+
+function* transcode(file: ByteFile, encoding: string): Generator<Uint8Array> {
+  const decoder = iconv.getDecoder(encoding);
+  // iconv-lite writes U+FFFD for invalid bytes, except in UTF-16. There it keeps lone surrogates
+  // and drops an odd last byte, and U+FFFD is a character of the text.
+  const isUtf16 = /^(utf-?16|ucs-?2)/i.test(encoding);
+  const invalid = isUtf16 ? /\p{Surrogate}/u : /[\ufffd\p{Surrogate}]/u;
+  const encode = (text: string) => {
+    const at = text.search(invalid);
+    return at === -1 ? Buffer.from(text) : Buffer.concat([Buffer.from(text.slice(0, at)), INVALID]);
+  };
+  let held = "";
+  for (const bytes of file.chunks()) {
+    const text = held + decoder.write(bytes);
+    // The next chunk may complete a surrogate pair.
+    held = /[\ud800-\udbff]/.test(text.slice(-1)) ? text.slice(-1) : "";
+    yield encode(text.slice(0, text.length - held.length));
   }
-  const at = text.indexOf(REPLACEMENT);
-  if (at === -1) return text;
-  const line = text.slice(0, at).split("\n").length;
-  throw new WrongFile(`the text is not valid ${encoding}; check --encoding.`, line);
+  yield encode(held + (decoder.end() ?? ""));
+  if (isUtf16 && file.size % 2 === 1) yield INVALID;
 }
 
-/** In UTF-16 each ASCII character has a zero byte, always on the same side. */
-function unmarkedUtf16(bytes: Uint8Array): "utf-16le" | "utf-16be" | undefined {
-  const sample = bytes.subarray(0, SAMPLE_BYTES);
-  const zeros = [...sample.keys()].filter((at) => sample[at] === 0);
-  if (zeros.length < sample.length / 4) return undefined;
-  if (zeros.every((at) => at % 2 === 0)) return "utf-16be";
-  return zeros.every((at) => at % 2 === 1) ? "utf-16le" : undefined;
-}
-
-function firstInvalidLine(bytes: Uint8Array): number {
-  for (let [line, at] = [1, 0]; ; line++) {
-    const feed = bytes.indexOf(LINE_FEED, at);
-    if (feed === -1 || !isUtf8(bytes.subarray(at, feed))) return line;
-    at = feed + 1;
+/** Throws WrongFile unless all of the file was valid text. */
+export function checkText({ text, encoding }: Decoded): void {
+  const head = text.bytes(0, HEAD_BYTES).toString("latin1");
+  const invalidAt = findInvalidUtf8(text);
+  // UTF-16 can be valid UTF-8, but no table or JSON text has zeros in these places.
+  const zeros = invalidAt === undefined ? /^[^\r\n]*\0|\0[\r\n]\0/ : /\0/;
+  if (zeros.test(head)) {
+    throw new WrongFile(
+      "this is a binary file, or UTF-16 without a byte-order mark; if it is text, name its " +
+        "encoding with --encoding utf-16le or --encoding utf-16be.",
+    );
+  }
+  if (invalidAt !== undefined) {
+    const advice =
+      encoding === "utf-8"
+        ? "save the file as UTF-8, or name its encoding, such as --encoding windows-1252"
+        : "check --encoding, or save the file again if it is truncated or damaged";
+    const name = encoding === "utf-8" ? "UTF-8" : encoding;
+    throw new WrongFile(`the text is not valid ${name}; ${advice}.`, invalidAt);
+  }
+  // An interrupted download or a crash leaves a file of the full size that ends with zeros.
+  if (text.lastByte() === 0) {
+    throw new WrongFile("it ends with zero bytes, so it is incomplete or not a text file.");
   }
 }
 
-export const WORKBOOK = "this is a spreadsheet workbook; save the sheet as CSV UTF-8 first.";
-
-function compressed(format: string, command: string): string {
-  return `kvnode cannot decompress ${format}; run ${command} FILE | ${kvnodeAtNode("import -")}`;
-}
-
-/** A magic number in hex, or a pattern for the start of the file read as Latin-1. */
-type Signature = readonly [magic: string | RegExp, message: string, at?: number];
-
-const signatures = (): readonly Signature[] => [
-  [/^file \S+ seq \d+ type [bhi]/, "this is a manifest of Redis's; name its directory instead."],
-  [/^\{"kvnode":"backup"/, `this is a kvnode backup; use ${kvnode("restore")}.`],
-  [
-    "edda0ced",
-    "this is a bbolt database, such as an etcd snapshot; restore it into etcd and import the " +
-      'output of etcdctl get "" --prefix -w json.',
-    16,
-  ],
-  [/^meta\.json\0/, "this is a Consul snapshot; import the output of consul kv export instead."],
-  [/^ustar( {2})?\0/, "this is a tar archive; extract it and import one file at a time.", 257],
-  [/^SQLite format 3\0/, "this is an SQLite database; export the table as CSV first."],
-  [/^PGDMP/, "this is a PostgreSQL dump; export the table as CSV first."],
-  ["5041523115", "this is a Parquet file; convert it to CSV or JSON Lines first."],
-  [/^%PDF-/, "this is a PDF document; export the data as CSV or JSON instead."],
-  [
-    /^(\xef\xbb\xbf)?\s*<(\?xml|!doctype|html)/i,
-    "this is HTML or XML, perhaps the error page of a download; kvnode imports CSV, TSV and JSON.",
-  ],
-  ["d0cf11e0", WORKBOOK],
-  ["377abcaf", "this is a 7z archive; extract it and import the file inside."],
-  ["526172211a07", "this is a RAR archive; extract it and import the file inside."],
-  [/^BZh\d1AY&SY/, compressed("bzip2", "bunzip2 -c")],
-  ["fd377a585a", compressed("xz", "xz -dc")],
-  ["04224d18", compressed("lz4", "lz4 -dc")],
-];
-
-/** Throws WrongFile if the bytes are a known kind of file that cannot be imported. */
-export function refuseWrongFile(bytes: Buffer): void {
-  for (const [magic, message, at = 0] of signatures()) {
-    const head = bytes.subarray(at, at + 128);
-    const matches =
-      typeof magic === "string"
-        ? head.toString("hex").startsWith(magic)
-        : magic.test(head.toString("latin1"));
-    if (matches) throw new WrongFile(message);
+function findInvalidUtf8(file: ByteFile): number | undefined {
+  let at = 0;
+  for (const bytes of file.chunks()) {
+    if (!isUtf8(bytes)) {
+      const replaced = Buffer.from(bytes.toString());
+      const index = bytes.findIndex((byte, index) => byte !== replaced[index]);
+      // A truncated last character can equal the start of its replacement.
+      return at + (index === -1 ? bytes.length - 1 : index);
+    }
+    at += bytes.length;
   }
+  return undefined;
 }

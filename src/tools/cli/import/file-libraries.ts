@@ -26,10 +26,10 @@ export function addLibrary(libraries: FileLibraries, record: JsonRecord): void {
   const hasContents = source !== undefined || fieldOf(record, "deleted") === true;
   if (typeof name !== "string" || !/^\w+$/.test(name) || !hasContents || record.fields.size !== 2) {
     const fields = '"source", "base64" or "deleted": true';
-    throw new WrongFile(`expected a name in "functionLibrary", and one of ${fields}.`, record.line);
+    throw new WrongFile(`expected a name in "functionLibrary", and one of ${fields}.`, record.at);
   }
   if (libraries.has(name)) {
-    throw new WrongFile(`the library ${quote(name)} appears twice; keep only one.`, record.line);
+    throw new WrongFile(`the library ${quote(name)} appears twice; keep only one.`, record.at);
   }
   libraries.set(name, source);
 }

@@ -72,8 +72,8 @@ export function foreignEntry(
   store: ForeignStore,
 ): FileEntry | undefined {
   const { options, notes } = file;
-  const { line } = record;
-  const fail = (problem: string) => new WrongFile(problem, line);
+  const { at } = record;
+  const fail = (problem: string) => new WrongFile(problem, at);
   const looks = `this looks like an export of ${store.name}`;
   const otherwise = `or remove the field "${store.marks[0]}" if it is not one.`;
   if (selectsColumns(options)) throw fail(`${looks}; omit the column options, ${otherwise}`);
@@ -112,7 +112,7 @@ export function foreignEntry(
     ...(isBinaryKey(name) && { isBinary: true }),
     ...valueFromBytes(value),
     ...expiry,
-    line,
+    at,
   };
 }
 

@@ -2,7 +2,9 @@
 import { isUtf8 } from "node:buffer";
 import { count } from "../io/output.ts";
 import type { FileFormat } from "../transfer/formats.ts";
-import type { StoredEntry } from "../transfer/operations.ts";
+import type { Contents, StoredEntry } from "../transfer/operations.ts";
+import type { ByteFile } from "./byte-file.ts";
+import type { List, Scratch } from "./scratch.ts";
 
 export interface InputOptions {
   readonly format?: FileFormat;
@@ -25,6 +27,12 @@ export type FileLibraries = Map<string, Buffer | undefined>;
 
 export interface InputFile {
   readonly options: InputOptions;
+  /** The content as UTF-8. */
+  readonly text: ByteFile;
+  /** The offset after the byte-order mark and the lines of --skip-lines. */
+  readonly start: number;
+  readonly scratch: Scratch;
+  readonly entries: Entries;
   /** Sentences about the parts of the file that are not imported, or not as one might expect. */
   readonly notes: Set<string>;
   readonly skipped: SkippedKeys;
@@ -36,9 +44,15 @@ export function selectsColumns({ keyColumn, valueColumn, ttlColumn }: InputOptio
   return [keyColumn, valueColumn, ttlColumn].some((name) => name !== undefined);
 }
 
-export interface FileEntry extends StoredEntry {
-  /** The line on which the entry starts, from 1. */
-  readonly line: number;
+/** Where the readers put what they find. */
+interface Entries {
+  add(entry: FileEntry): void;
+}
+
+export interface FileEntry extends Omit<StoredEntry, "collection"> {
+  /** The offset in the text at which the entry starts. */
+  readonly at: number;
+  readonly collection?: Contents<List<string>>;
   /** Set if the file names its database. */
   readonly db?: number;
   /** The file gives the key as bytes, so the rules for text keys do not apply. */
@@ -49,15 +63,17 @@ export interface FileEntry extends StoredEntry {
 
 /** Why a file cannot be imported, and where. */
 export class WrongFile extends Error {
-  readonly line: number | undefined;
+  /** An offset in the text. Lines are counted only for a message, which keeps the readers simple. */
+  readonly at: number | undefined;
 
-  constructor(problem: string, line?: number) {
+  constructor(problem: string, at?: number) {
     super(problem);
-    this.line = line;
+    this.at = at;
   }
 
-  in(file: string): string {
-    return `${file}${this.line === undefined ? "" : `, line ${this.line}`}: ${this.message}`;
+  in(name: string, text: ByteFile): string {
+    const line = this.at === undefined ? "" : `, line ${text.lineAt(this.at)}`;
+    return `${name}${line}: ${this.message}`;
   }
 }
 
@@ -65,8 +81,12 @@ export function quote(text: string): string {
   return JSON.stringify(text.length > 60 ? `${text.slice(0, 60)}…` : text);
 }
 
+export const QUOTED_MAX = 12;
+
 export function quoteAll(texts: readonly string[]): string {
-  return texts.slice(0, 12).map(quote).join(", ") + (texts.length > 12 ? ", …" : "");
+  return (
+    texts.slice(0, QUOTED_MAX).map(quote).join(", ") + (texts.length > QUOTED_MAX ? ", …" : "")
+  );
 }
 
 const EXAMPLES_MAX = 3;

@@ -113,7 +113,7 @@ function lacksValue(item: unknown): boolean {
   return isObject(item) && "key" in item && "bytes" in item && !isRecord(item);
 }
 
-function isDumped(value: unknown): boolean {
+export function isDumped(value: unknown): boolean {
   if (!isObject(value) || typeof value.version !== "number") return false;
   return typeof value.epoch === "number" && hasContents(value);
 }

@@ -1,101 +1,62 @@
-/**
- * Reads JSON objects as text, so that numbers keep all their digits, and explains syntax errors,
- * for which `JSON.parse` gives neither a position nor a cause.
- */
-import { printParseErrorCode, visit } from "jsonc-parser";
-import { attempt } from "#base/attempt.ts";
+/** Reads the fields of JSON objects as text, so that numbers keep all their digits. */
 import { eachMember } from "#base/encoding/json-text.ts";
 import { quote, WrongFile } from "./input-file.ts";
+import type { JsonFile, JsonValue } from "./json-file.ts";
 
 /** One object of the input that describes an entry. */
 export interface JsonRecord {
   /** The JSON text of each field. */
-  readonly fields: ReadonlyMap<string, string>;
-  readonly line: number;
+  readonly fields: Map<string, string>;
+  /** The elements of a large array in the field "members", whose text in `fields` is then `[]`. */
+  readonly members?: Iterable<unknown>;
+  /** Its offset in the file. */
+  readonly at: number;
 }
 
+/** Keeps a large object of keys and values from being collected as one record. */
+const FIELDS_MAX = 100_000;
+
 /** `text` must be valid JSON. Throws WrongFile unless it is an object with unique names. */
-export function readRecord(text: string, line: number): JsonRecord {
-  if (!text.trimStart().startsWith("{")) {
-    const what = `expected an object with "key" and "value", but found ${quote(text.trim())}.`;
-    throw new WrongFile(what, line);
+export function readRecord(text: string, at: number): JsonRecord {
+  if (!text.trimStart().startsWith("{")) throw notRecord(text.trim(), at);
+  const record = { fields: new Map(), at };
+  eachMember(text, (name, value) => addField(record, name, value));
+  return record;
+}
+
+/** Like `readRecord`, for a value of any size. Unless `isSelected`, it may be a collection. */
+export function recordOf(json: JsonFile, value: JsonValue, isSelected: boolean): JsonRecord {
+  const { at } = value;
+  if (value.children === undefined) return readRecord(json.text(value), at);
+  if (json.isArray(value)) throw notRecord(JSON.stringify(json.outline(value)), at);
+  if (value.children.length > FIELDS_MAX) {
+    const advice = "to store each of its members as a key, use --format json.";
+    throw new WrongFile(`this object has too many fields for an entry; ${advice}`, at);
   }
-  const fields = new Map<string, string>();
-  eachMember(text, (name, value) => {
-    if (fields.has(name)) {
-      throw new WrongFile(`the field ${quote(name)} appears twice; keep only one.`, line);
-    }
-    fields.set(name, value);
-  });
-  return { fields, line };
+  const record = { fields: new Map(), at };
+  let members: Iterable<unknown> | undefined;
+  for (const field of json.children(value)) {
+    const name = json.name(field);
+    const isStreamed = name === "members" && !isSelected && field.children && json.isArray(field);
+    if (isStreamed) members = json.children(field).map((it) => JSON.parse(json.text(it)));
+    addField(record, name, isStreamed ? "[]" : json.text(field));
+  }
+  return { ...record, ...(members && { members }) };
 }
 
 /** The parsed value of a field; null if it is missing. */
 export function fieldOf({ fields }: JsonRecord, name: string): unknown {
-  return JSON.parse(fields.get(name) ?? "null");
+  const text = fields.get(name);
+  return text === undefined ? null : JSON.parse(text);
 }
 
-export interface SyntaxProblem {
-  /** The index in the text. */
-  readonly at: number;
-  readonly cause: string;
+function addField({ fields, at }: JsonRecord, name: string, value: string): void {
+  if (fields.has(name)) {
+    throw new WrongFile(`the field ${quote(name)} appears twice; keep only one.`, at);
+  }
+  fields.set(name, value);
 }
 
-const TRUNCATED = "unexpected end; a closing bracket is missing or the file is truncated";
-
-const CAUSES: Readonly<Record<string, string>> = {
-  InvalidNumberFormat: "malformed number",
-  UnexpectedEndOfNumber: "malformed number",
-  PropertyNameExpected: "expected a name in double quotes",
-  ValueExpected: "expected a value",
-  ColonExpected: "missing colon after a name",
-  CommaExpected: "missing comma or closing bracket",
-  CloseBraceExpected: "missing }",
-  CloseBracketExpected: "missing ]",
-  EndOfFileExpected: "more text after the end of the value",
-  InvalidCommentToken: "comments are not allowed",
-  UnexpectedEndOfString: "a string is not closed; write a line break inside a string as \\n",
-  InvalidUnicode: "\\u must be followed by four hex digits",
-  InvalidEscapeCharacter: "invalid escape in a string; write a backslash as \\\\",
-  InvalidCharacter: "control character in a string; write a tab as \\t",
-};
-
-/** The first problem of a text that `JSON.parse` has rejected. */
-export function findSyntaxProblem(text: string): SyntaxProblem {
-  if (text.trim() === "") return { at: 0, cause: "the file is empty" };
-  let problem: SyntaxProblem = { at: 0, cause: "it is nested too deeply" };
-  const onError = (code: Parameters<typeof printParseErrorCode>[0], at: number, length: number) => {
-    problem = explain(text, { code: printParseErrorCode(code), at, length });
-    throw new Error("stop at the first problem");
-  };
-  // The parse ends either when `onError` throws, or when deep nesting overflows the stack.
-  attempt(() => visit(text, { onError }, { disallowComments: true, allowTrailingComma: false }));
-  return problem;
-}
-
-function explain(text: string, error: { code: string; at: number; length: number }): SyntaxProblem {
-  const { code, at, length } = error;
-  const token = text.slice(at, at + length);
-  const before = text.slice(0, at).trimEnd();
-  if (token === "") return { at: before.length, cause: TRUNCATED };
-  if (before.endsWith(",") && (/^[\]}]$/.test(token) || code === "EndOfFileExpected")) {
-    return { at: before.length - 1, cause: "trailing comma" };
-  }
-  if (token === "," && code === "EndOfFileExpected") return { at, cause: "trailing comma" };
-  if (code === "UnexpectedEndOfString" && at + length === text.length) {
-    return { at, cause: "unexpected end; a closing quote is missing or the file is truncated" };
-  }
-  if (/^\d/.test(token) && /(^|[^\d])0$/.test(text.slice(Math.max(0, at - 2), at))) {
-    return { at, cause: "a number must not start with 0; put it in double quotes" };
-  }
-  return { at, cause: CAUSES[code] ?? explainToken(token) };
-}
-
-function explainToken(token: string): string {
-  if (/^['‘’“”„]/.test(token)) return "strings need straight double quotes";
-  if (/^[\s\p{C}]/u.test(token)) {
-    const hex = token.charCodeAt(0).toString(16).toUpperCase().padStart(4, "0");
-    return `invisible character U+${hex}`;
-  }
-  return `unexpected ${quote(token)}; names and strings need double quotes`;
+function notRecord(text: string, at: number): WrongFile {
+  return new WrongFile(`expected an object with "key" and "value", but found ${quote(text)}.`, at);
 }

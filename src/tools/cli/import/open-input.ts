@@ -1,99 +1,62 @@
-/**
- * Opens the input of an import. Redis files are recognized by their first bytes. All other files
- * are read into memory whole.
- */
-import { statSync } from "node:fs";
-import { UsageError } from "#base/process/exit-code.ts";
-import { compressionByMagic, nameOfInput, streamOf, unreadable } from "../io/input.ts";
-import { appendTemporary, decompressed } from "../transfer/backup-source.ts";
+/** Opens and decompresses the input of an import. Redis's files are recognized by their start. */
+import { fstatSync, openSync, statSync } from "node:fs";
+import { CommandError, UsageError } from "#base/process/exit-code.ts";
+import { nameOfInput, streamOf, unreadable } from "../io/input.ts";
 import { extensionOf } from "../transfer/formats.ts";
+import { ByteFile } from "./byte-file.ts";
 import { WrongFile } from "./input-file.ts";
-import { unpack } from "./unpack.ts";
-import type { NamedBytes } from "./unzip.ts";
+import { type Content, unpack } from "./unpack.ts";
 
-/**
- * For Redis files, a path or the file descriptor of a temporary copy. For any other file, its
- * content.
- */
-export type Input = { readonly redis: string | number } | NamedBytes;
+export interface TextInput extends Content {
+  /** As the user gave it. */
+  readonly path: string;
+  /** Whether the file has been written to since it was opened. */
+  hasChanged(): boolean;
+}
+
+/** For Redis's files, a path or the file descriptor of the content. */
+export type Input = { readonly redis: string | number } | TextInput;
 
 const RDB_START = /^(REDIS\d{4}|VALKEY\d{3})/;
 const COMMANDS_START = /^(\*\d+\r\n\$|#TS:\d+\r\n)/;
 const START_BYTES = 32;
-/**
- * How much input to read in order to detect the format. zstd yields nothing before the end of its
- * first block, which can be up to 128 KiB long.
- */
-const HEAD_BYTES = 256 * 1024;
 
 /** Opens a file, a directory, or standard input for `-`. `format` is the value of --format. */
-export async function openInput(path: string, format: string | undefined): Promise<Input> {
-  const name = nameOfInput(path);
-  // The extension or --format can also mark a Redis file. Otherwise a truncated RDB file could be
-  // read as an empty CSV.
-  const isNamed = /^(rdb|aof|manifest)$/.test(format ?? extensionOf(path));
-  const chunks = chunksOf(path);
-  const head = await take(chunks, HEAD_BYTES);
-  async function* whole() {
-    yield head;
-    yield* chunks;
-  }
-  const stats = path === "-" ? undefined : statSync(path);
-  if (stats?.isDirectory()) return { redis: path };
-  const isCompressed = compressionByMagic(head) !== undefined;
-  const start = isCompressed ? await startOf(decompressed(name, once(head))) : head;
-  if (isRedis(start)) {
-    if (!stats?.isFile() || isCompressed) return spool(decompressed(name, whole()));
-    await chunks.return(undefined);
-    return { redis: path };
-  }
+export async function openInput(
+  path: string,
+  format: string | undefined,
+  cleanup: DisposableStack,
+): Promise<Input> {
   try {
-    const content = unpack(name, await take(whole(), Number.POSITIVE_INFINITY));
-    if (!isNamed && !isRedis(content.bytes)) return content;
-    return extensionOf(path) === "manifest" ? { redis: path } : await spool(once(content.bytes));
+    const stats = path === "-" ? undefined : statSync(path);
+    if (stats?.isDirectory()) return { redis: path };
+    const fd = stats?.isFile() ? openSync(path, "r") : undefined;
+    const stamp = () => (fd === undefined ? undefined : stampOf(fd));
+    const opened = stamp();
+    const bytes = cleanup.use(
+      fd === undefined ? await ByteFile.from(streamOf(path)) : new ByteFile(fd),
+    );
+    if (fd !== undefined && isRedis(bytes)) return { redis: path };
+    const content = await unpack({ name: path, bytes }, cleanup);
+    // The extension or --format can also mark a Redis file. Otherwise a truncated RDB file could be
+    // read as an empty CSV.
+    const isNamed = /^(rdb|aof|manifest)$/.test(format ?? extensionOf(path));
+    if (!isNamed && !isRedis(content.bytes)) {
+      return { ...content, path, hasChanged: () => stamp() !== opened };
+    }
+    return { redis: extensionOf(path) === "manifest" ? path : await content.bytes.descriptor() };
   } catch (error) {
-    throw error instanceof WrongFile ? new UsageError(error.in(name)) : error;
+    if (error instanceof WrongFile) throw new UsageError(`${nameOfInput(path)}: ${error.message}`);
+    throw error instanceof CommandError ? error : unreadable(path, error);
   }
 }
 
-function isRedis(bytes: Buffer): boolean {
-  const start = bytes.toString("latin1", 0, START_BYTES);
+function stampOf(fd: number): string {
+  const { size, mtimeNs } = fstatSync(fd, { bigint: true });
+  return `${size} ${mtimeNs}`;
+}
+
+function isRedis(bytes: ByteFile): boolean {
+  const start = bytes.bytes(0, START_BYTES).toString("latin1");
   return RDB_START.test(start) || COMMANDS_START.test(start);
-}
-
-async function* chunksOf(path: string): AsyncGenerator<Uint8Array> {
-  try {
-    if (path === "-" || !statSync(path).isDirectory()) yield* streamOf(path);
-  } catch (error) {
-    throw unreadable(path, error);
-  }
-}
-
-async function* once(bytes: Uint8Array): AsyncGenerator<Uint8Array> {
-  yield bytes;
-}
-
-/** Reads at least `bytesMin` bytes, or up to the end, and leaves the rest in `chunks`. */
-async function take(chunks: AsyncIterator<Uint8Array>, bytesMin: number): Promise<Buffer> {
-  const taken: Uint8Array[] = [];
-  for (let bytes = 0; bytes < bytesMin; ) {
-    const { done, value } = await chunks.next();
-    if (done) break;
-    taken.push(value);
-    bytes += value.length;
-  }
-  return Buffer.concat(taken);
-}
-
-/** Returns the first bytes, or none on an error. The later full read reports any damage. */
-async function startOf(chunks: AsyncGenerator<Uint8Array>): Promise<Buffer> {
-  const start = await take(chunks, START_BYTES).catch(() => Buffer.alloc(0));
-  await chunks.return(undefined);
-  return start;
-}
-
-async function spool(chunks: AsyncIterable<Uint8Array>): Promise<Input> {
-  const fd = await appendTemporary(undefined, Buffer.alloc(0));
-  for await (const bytes of chunks) await appendTemporary(fd, bytes);
-  return { redis: fd };
 }

@@ -1,123 +1,167 @@
 /** Reads JSON and JSON Lines as entries. Each value keeps the exact text it has in the file. */
-import { eachElement, eachMember, isObject, tryParse } from "#base/encoding/json-text.ts";
-import { type FileEntry, type InputFile, selectsColumns, WrongFile } from "./input-file.ts";
-import { isRecord, type JsonDocument, recognizeDocument } from "./json-documents.ts";
-import { findSyntaxProblem, readRecord } from "./json-record.ts";
+import { isObject, tryParse } from "#base/encoding/json-text.ts";
+import type { Range } from "./byte-file.ts";
+import { type InputFile, selectsColumns, WrongFile } from "./input-file.ts";
+import { isDumped, isRecord, type JsonDocument, recognizeDocument } from "./json-documents.ts";
+import { JsonFile, type JsonValue, SMALL_BYTES_MAX } from "./json-file.ts";
+import { readRecord, recordOf } from "./json-record.ts";
 import { RecordEntries } from "./record-entries.ts";
 
-/** A JSON text, and the line of each index in it. Indexes must be asked for in ascending order. */
-interface Located {
-  readonly text: string;
-  readonly lineAt: (index: number) => number;
+const PEEK_BYTES = 64;
+
+/** Without a format, the content decides between JSON and JSON Lines. */
+export function readJson(file: InputFile, format: "json" | "jsonl" | undefined): void {
+  new JsonReader(file).read(format);
 }
 
-/** An array of records, an object of keys and values, or a response that wraps records. */
-export function readJson(file: InputFile, text: string): FileEntry[] {
-  const value = tryParse(text);
-  const lineAt = lineCounter(text);
-  if (value === undefined) {
-    if (isJsonLines(text)) {
+/** The first character of a range that is not whitespace; empty if there is none. */
+export function firstCharacter({ text }: InputFile, range: Range): string {
+  for (let { start } = range; start < range.end; start += PEEK_BYTES) {
+    const end = Math.min(range.end, start + PEEK_BYTES);
+    const [character] = text.text({ start, end }).trimStart();
+    if (character !== undefined) return character;
+  }
+  return "";
+}
+
+class JsonReader {
+  readonly #file: InputFile;
+  readonly #json: JsonFile;
+  readonly #records: RecordEntries;
+  readonly #whole: Range;
+
+  constructor(file: InputFile) {
+    this.#file = file;
+    this.#json = new JsonFile(file);
+    this.#records = new RecordEntries(file);
+    this.#whole = { start: file.start, end: file.text.size };
+  }
+
+  read(format: "json" | "jsonl" | undefined): void {
+    const mayBeLines = format === undefined && !this.#file.options.plainObject;
+    if (format === "jsonl" || (mayBeLines && this.#hasObjectLines())) this.#readLines();
+    else this.#readDocument(mayBeLines);
+    this.#records.end();
+  }
+
+  /** An array of records, an object of keys and values, or a response that wraps records. */
+  #readDocument(mayBeLine: boolean): void {
+    const json = this.#json;
+    const root = json.parse(this.#whole);
+    if (root instanceof WrongFile) {
+      if (!this.#hasObjectLines()) throw root;
       throw new WrongFile("this looks like JSON Lines; use --format jsonl.");
     }
-    const { at, cause } = findSyntaxProblem(text);
-    throw new WrongFile(`invalid JSON: ${cause}.`, lineAt(at));
+    if (json.isArray(root)) this.#addRecords(root);
+    else this.#readObject(root, mayBeLine);
   }
-  const records = new RecordEntries(file);
-  if (Array.isArray(value)) {
-    eachElement(text, (item, at) => records.add(readRecord(item, lineAt(at))));
-    return records.end();
-  }
-  if (!isObject(value)) {
-    throw new WrongFile("expected an object, or an array of objects with key and value.");
-  }
-  const document = file.options.plainObject ? undefined : recognizeDocument(value);
-  if (document !== undefined) {
-    addDocument(file, records, { document, text, lineAt });
-    return records.end();
-  }
-  if (selectsColumns(file.options)) {
-    throw new WrongFile(
-      "the column options need an array of objects, but this is one object; put [ ] around it, " +
-        "or extract the array with jq.",
-    );
-  }
-  const entries: FileEntry[] = [];
-  eachMember(text, (key, member, at) => entries.push({ key, value: member, line: lineAt(at) }));
-  return entries;
-}
 
-/** One record on each line, or one response that wraps records. */
-export function readJsonLines(file: InputFile, text: string): FileEntry[] {
-  const records = new RecordEntries(file);
-  for (const [index, content] of text.split(/\r\n?|\n/).entries()) {
-    if (content.trim() === "") continue;
-    const line = index + 1;
-    const value = tryParse(content);
-    if (value === undefined || Array.isArray(value)) {
-      const problem =
-        tryParse(text) === undefined && value === undefined
-          ? `invalid JSON: ${findSyntaxProblem(content).cause}.`
-          : "expected one object on each line; for a single JSON document use --format json.";
-      throw new WrongFile(problem, line);
+  #readObject(root: JsonValue, mayBeLine: boolean): void {
+    const json = this.#json;
+    const { options, entries } = this.#file;
+    const object = json.outline(root);
+    if (!isObject(object)) {
+      throw new WrongFile("expected an object, or an array of objects with key and value.");
     }
-    const keyField = file.options.keyColumn ?? "key";
-    const isWrapper = isObject(value) && !(keyField in value);
-    const document = isWrapper ? recognizeDocument(value) : undefined;
-    if (document === undefined) records.add(readRecord(content, line));
-    else addDocument(file, records, { document, text: content, lineAt: () => line });
+    const { keyColumn, plainObject } = options;
+    const isEntry =
+      keyColumn === undefined
+        ? isRecord(object) || "functionLibrary" in object
+        : keyColumn in object;
+    const document = plainObject ? undefined : recognizeDocument(object);
+    if (mayBeLine && isEntry && this.#filledLines().drop(1).next().done) {
+      this.#records.add(this.#recordOf(root));
+    } else if (document !== undefined) {
+      this.#addDocument(document, root);
+    } else if (selectsColumns(options)) {
+      throw new WrongFile(
+        "the column options need an array of objects, but this is one object; put [ ] around it, " +
+          "or extract the array with jq.",
+      );
+    } else {
+      for (const member of json.children(root)) {
+        entries.add({ key: json.name(member), value: json.text(member), at: member.at });
+      }
+    }
   }
-  return records.end();
-}
 
-/** Whether the first line is a whole object, and either more lines follow or it is one entry. */
-export function isJsonLines(text: string, keyColumn?: string): boolean {
-  const trimmed = text.trim();
-  const end = trimmed.search(/[\r\n]/);
-  const first = tryParse(end === -1 ? trimmed : trimmed.slice(0, end));
-  if (!isObject(first)) return false;
-  if (end !== -1) return /^\s*\{/.test(trimmed.slice(end));
-  if (keyColumn !== undefined) return keyColumn in first;
-  return isRecord(first) || "functionLibrary" in first;
-}
-
-function addDocument(
-  file: InputFile,
-  records: RecordEntries,
-  { document, text, lineAt }: Located & { readonly document: JsonDocument },
-): void {
-  const line = lineAt(text.indexOf("{"));
-  switch (document.kind) {
-    case "refused":
-      throw new WrongFile(document.problem, line);
-    case "record":
-      records.add(readRecord(text, line));
-      return;
-    case "dump":
-      file.notes.add("Read as the response of /dump.");
-      eachMember(text, (key, member, at) => {
-        const record = readRecord(member, lineAt(at));
-        records.add({ ...record, fields: new Map(record.fields).set("key", JSON.stringify(key)) });
-      });
-      return;
-    case "list":
-      eachMember(text, (name, list, nameAt) => {
-        if (name !== document.field) return;
-        const start = text.indexOf("[", nameAt);
-        eachElement(list, (item, at) => records.add(readRecord(item, lineAt(start + at))));
-      });
+  /** One record on each line, or one response that wraps records. */
+  #readLines(): void {
+    for (const line of this.#filledLines()) {
+      // Most lines are small records, which JSON.parse checks much faster.
+      const text = line.end - line.start <= SMALL_BYTES_MAX ? this.#file.text.text(line) : "";
+      const parsed = tryParse(text);
+      if (isObject(parsed) && this.#documentOfLine(parsed) === undefined) {
+        this.#records.add(readRecord(text, line.start));
+      } else {
+        this.#readLine(line);
+      }
+    }
   }
-}
 
-/**
- * Returns a function that maps an index in the text to its line number. The function remembers the
- * next line break, so that a huge single line is searched only once.
- */
-function lineCounter(text: string): Located["lineAt"] {
-  const lineBreak = /\r\n?|\n/g;
-  let next = lineBreak.exec(text);
-  let line = 1;
-  return (index) => {
-    for (; next !== null && next.index < index; next = lineBreak.exec(text)) line += 1;
-    return line;
-  };
+  #readLine(line: Range): void {
+    const json = this.#json;
+    const value = json.parse(line);
+    if (value instanceof WrongFile && json.parse(this.#whole) instanceof WrongFile) throw value;
+    if (value instanceof WrongFile || json.isArray(value)) {
+      const advice = "for a single JSON document use --format json.";
+      throw new WrongFile(`expected one object on each line; ${advice}`, line.start);
+    }
+    this.#addDocument(this.#documentOfLine(json.outline(value)) ?? { kind: "record" }, value);
+  }
+
+  #documentOfLine(value: unknown): JsonDocument | undefined {
+    const keyField = this.#file.options.keyColumn ?? "key";
+    return isObject(value) && !(keyField in value) ? recognizeDocument(value) : undefined;
+  }
+
+  /** Whether the first line is a whole object, and the next one starts another. */
+  #hasObjectLines(): boolean {
+    const [first, second] = this.#filledLines();
+    if (first === undefined || second === undefined) return false;
+    const startsObject = (line: Range) => firstCharacter(this.#file, line) === "{";
+    return [first, second].every(startsObject) && !(this.#json.parse(first) instanceof WrongFile);
+  }
+
+  #filledLines() {
+    const { text, start } = this.#file;
+    return text.lines(start).filter((line) => firstCharacter(this.#file, line) !== "");
+  }
+
+  #addDocument(document: JsonDocument, value: JsonValue): void {
+    const json = this.#json;
+    switch (document.kind) {
+      case "refused":
+        throw new WrongFile(document.problem, value.at);
+      case "record":
+        this.#records.add(this.#recordOf(value));
+        return;
+      case "dump":
+        this.#file.notes.add("Read as the response of /dump.");
+        for (const member of json.children(value)) {
+          // Only the first members of a large object were seen when it was recognized.
+          if (!isDumped(json.outline(member))) {
+            const what = "this member is not an entry of /dump like those before it";
+            throw new WrongFile(`${what}; use --plain-object to store each as a key.`, member.at);
+          }
+          const record = this.#recordOf(member);
+          record.fields.set("key", JSON.stringify(json.name(member)));
+          this.#records.add(record);
+        }
+        return;
+      case "list":
+        for (const member of json.children(value)) {
+          if (json.name(member) === document.field && json.isArray(member))
+            this.#addRecords(member);
+        }
+    }
+  }
+
+  #addRecords(array: JsonValue): void {
+    for (const element of this.#json.children(array)) this.#records.add(this.#recordOf(element));
+  }
+
+  #recordOf(value: JsonValue) {
+    return recordOf(this.#json, value, selectsColumns(this.#file.options));
+  }
 }

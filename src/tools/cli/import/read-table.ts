@@ -1,46 +1,62 @@
 /** Reads CSV and TSV as entries. */
 
-import { attempt } from "#base/attempt.ts";
 import { unguardText } from "../transfer/formats.ts";
 import { withTtlUnit } from "./check-entries.ts";
-import { csvRows, type Row } from "./csv-rows.ts";
 import { type FileEntry, type InputFile, quote, selectsColumns, WrongFile } from "./input-file.ts";
 import { type Columns, columnName, findColumns, findHeader, type Header } from "./table-header.ts";
+import { type Dialect, eachRow, type Row } from "./table-rows.ts";
 
 const QUOTE_IT = "put quotes around a value that contains the delimiter.";
+const LINE_BREAKS = new Set<number | undefined>(Buffer.from("\r\n"));
+
+interface Table extends Dialect {
+  readonly file: InputFile;
+  readonly header: Header;
+}
 
 /** Throws WrongFile for a row whose cells cannot be assigned to the columns with certainty. */
-export function readTable(file: InputFile, text: string): FileEntry[] {
-  const header = findHeader(file, text);
-  const rows = readRows(text.slice(header.end), header);
-  const columns = findColumns(file, header, rows);
+export async function readTable(file: InputFile): Promise<void> {
+  const header = findHeader(file);
+  const table = { file, header, ...(await dialectOf(file, header)) };
+  const columns = await findColumns(file, header, (test) => everyRow(table, test));
   const { names } = header;
   const width = names.findLastIndex((name) => name !== "") + 1;
-  const hasExactRows = rows.some(({ cells }) => cells.length === names.length);
   // `least` is the fewest cells that a row needs. A handwritten row may omit an empty type or ttl
   // at its end. All cells are required in two cases: in another program's table, where a missing
   // cell shifts the others, and in a last line without a line break, which may be truncated.
   const least = selectsColumns(file.options) ? width : Math.max(columns.key, columns.value) + 1;
-  const isTruncated =
-    !/[\r\n]$/.test(text) &&
-    rows.findIndex(({ cells }) => cells.length < width) === rows.length - 1;
-  const mayBeCut = isTruncated && rows.length > 1 ? rows.at(-1) : undefined;
-  return rows.map((row) => {
-    const { cells, line } = row;
-    const fail = (problem: string) => new WrongFile(problem, line);
+  const miscounted = ({ cells, at }: Row) => {
+    const advice =
+      cells.length > width ? QUOTE_IT : "add the missing cells, or check for a truncated file.";
+    return new WrongFile(
+      `expected ${width} cells as in the header, but found ${cells.length}; ${advice}`,
+      at,
+    );
+  };
+  const seen = { rows: 0, shortRows: 0, hasExactRow: false };
+  let firstLong: Row | undefined;
+  let last: Row | undefined;
+  await eachDataRow(table, (row) => {
+    const { cells, at } = row;
     const stray = cells.find((cell, index) => cell !== "" && !isColumn(file, names, index));
-    if (stray !== undefined) throw fail(`${quote(stray)} is in no named column; ${QUOTE_IT}`);
+    if (stray !== undefined)
+      throw new WrongFile(`${quote(stray)} is in no named column; ${QUOTE_IT}`, at);
+    last = row;
+    seen.rows += 1;
+    if (cells.length < width) seen.shortRows += 1;
+    if (cells.length === names.length) seen.hasExactRow = true;
+    if (cells.length > names.length) firstLong ??= row;
     // Even an empty extra cell is an error here: an unquoted delimiter may have shifted the cells.
-    const isShifted = cells.length > names.length && hasExactRows && width > 2;
-    if (isShifted || cells.length < (row === mayBeCut ? width : least)) {
-      const advice = isShifted ? QUOTE_IT : "add the missing cells, or check for a truncated file.";
-      throw fail(`expected ${width} cells as in the header, but found ${cells.length}; ${advice}`);
-    }
+    if (firstLong && seen.hasExactRow && width > 2) throw miscounted(firstLong);
+    if (cells.length < least) throw miscounted(row);
     if (names.every((name, index) => name === columnName(cells[index] ?? ""))) {
-      throw fail("this row repeats the header; remove it, or import the files one at a time.");
+      const advice = "remove it, or import the files one at a time.";
+      throw new WrongFile(`this row repeats the header; ${advice}`, at);
     }
-    return entryOf(row, columns);
+    file.entries.add(entryOf(row, columns));
   });
+  const mayBeCut = seen.rows > 1 && seen.shortRows === 1 && !LINE_BREAKS.has(file.text.lastByte());
+  if (mayBeCut && last && last.cells.length < width) throw miscounted(last);
 }
 
 /**
@@ -51,37 +67,50 @@ function isColumn(file: InputFile, names: readonly string[], index: number): boo
   return Boolean(names[index]) || (index === 0 && selectsColumns(file.options));
 }
 
-/**
- * Returns the non-empty rows. If the header pads its delimiters with spaces, rows may do so too.
- */
-function readRows(text: string, header: Header): Row[] {
-  const { delimiter, names } = header;
-  const read = (delimiter: string, isPadded = false) =>
-    csvRows(text, { delimiter, isPadded }, header.line + 1).filter(({ cells }) =>
-      cells.some((cell) => cell.trim() !== ""),
-    );
-  const headerCells = header.text.trim().split(delimiter);
+/** If the header pads its delimiters with spaces, rows may do so too. */
+async function dialectOf(file: InputFile, header: Header): Promise<Dialect> {
+  const { text, delimiter, names } = header;
+  const headerCells = text.trim().split(delimiter);
   const isPadded = headerCells.some((cell) => cell !== cell.trim());
-  if (isPadded && headerCells.every((cell, index) => index === 0 || /^ \S/.test(cell))) {
+  const isSpaced = headerCells.every((cell, index) => index === 0 || /^ \S/.test(cell));
+  if (isPadded && isSpaced && !text.includes(` ${delimiter}`)) {
     // If every row fits, treat only a delimiter followed by a space as a separator. The row "hosts,
     // a,b" then has two cells.
-    const fits = ({ cells }: Row) =>
+    const spaced = { delimiter: `${delimiter} `, isPadded: false };
+    const fits = (cells: readonly string[]) =>
       cells.length === names.length && !cells[0]?.includes(delimiter);
-    // Ignore a quoting error here. If it is real, the second `read` below reports it.
-    const rows = attempt(() => read(`${delimiter} `));
-    if (!header.text.includes(` ${delimiter}`) && rows?.every(fits)) return rows;
+    if (await everyRow({ file, header, ...spaced }, fits)) return spaced;
   }
-  const rows = read(delimiter, isPadded);
-  // Skip the line of dashes under the header of a Markdown table.
-  const hasRule = delimiter === "|" && /^[ |:]*---[-|: ]*$/.test(rows[0]?.cells.join("|") ?? "");
-  return hasRule && names[0] === "" ? rows.slice(1) : rows;
+  return { delimiter, isPadded };
 }
 
-function entryOf({ cells, line }: Row, columns: Columns): FileEntry {
+/** False also after a quoting error. If that is real, the final pass reports it. */
+async function everyRow(table: Table, test: (cells: readonly string[]) => boolean) {
+  try {
+    await eachDataRow(table, ({ cells }) => {
+      if (!test(cells)) throw new WrongFile("a row fails the test");
+    });
+    return true;
+  } catch (error) {
+    if (error instanceof WrongFile) return false;
+    throw error;
+  }
+}
+
+function eachDataRow({ file, header, ...dialect }: Table, onRow: (row: Row) => void) {
+  // Skip the line of dashes under the header of a Markdown table.
+  let mayBeRule = header.delimiter === "|" && header.names[0] === "";
+  return eachRow(file.text, { ...dialect, start: header.end }, (row) => {
+    if (!mayBeRule || !/^[ |:]*---[-|: ]*$/.test(row.cells.join("|"))) onRow(row);
+    mayBeRule = false;
+  });
+}
+
+function entryOf({ cells, at }: Row, columns: Columns): FileEntry {
   const ttl = cells[columns.ttl]?.trim();
   if (ttl && /^[1-9]\d{0,2}\.\d{3}$/.test(ttl)) {
     const what = `the dot in the ttl ${quote(ttl)} may separate thousands or decimals`;
-    throw new WrongFile(`${what}; remove the dot, or add a unit.`, line);
+    throw new WrongFile(`${what}; remove the dot, or add a unit.`, at);
   }
   const key = unguardText(cells[columns.key] ?? "");
   const cell = cells[columns.value] ?? "";
@@ -90,16 +119,16 @@ function entryOf({ cells, line }: Row, columns: Columns): FileEntry {
   switch (columnName(type)) {
     case "":
     case "text":
-      return { key, value: JSON.stringify(unguardText(cell)), ...expiry, line };
+      return { key, value: JSON.stringify(unguardText(cell)), ...expiry, at };
     case "json":
-      return { key, value: cell.trim(), ...expiry, line };
+      return { key, value: cell.trim(), ...expiry, at };
     case "base64":
-      return { key, value: JSON.stringify(unguardText(cell).trim()), raw: true, ...expiry, line };
+      return { key, value: JSON.stringify(unguardText(cell).trim()), raw: true, ...expiry, at };
     default:
       throw new WrongFile(
         `the type ${quote(type)} is not text, json or base64; ` +
           'a collection needs JSON with "members".',
-        line,
+        at,
       );
   }
 }

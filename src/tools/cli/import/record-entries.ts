@@ -25,12 +25,14 @@ import { foreignEntry, foreignStoreOf } from "./foreign-records.ts";
 import {
   type FileEntry,
   type InputFile,
+  QUOTED_MAX,
   quote,
   quoteAll,
   selectsColumns,
   WrongFile,
 } from "./input-file.ts";
 import { fieldOf, type JsonRecord } from "./json-record.ts";
+import { emptyList, type List, type Scratch } from "./scratch.ts";
 
 /** What kvnode's own responses add to an entry, and to a page of a collection. */
 const RESPONSE_FIELDS = ["version", "epoch", "node", "warning"];
@@ -40,14 +42,14 @@ const OWN_FIELDS = ["key", "keyBase64", "db", "value", "base64", "ttl", ...RESPO
 const COLLECTION_FIELDS = ["type", "members", ...HISTORY_FIELDS, ...PAGE_FIELDS];
 
 /**
- * Collects the entries of one file. Each record's format is recognized separately, so records that
+ * Adds the entries of one file. Each record's format is recognized separately, so records that
  * were extracted from an export with `jq` work too.
  */
 export class RecordEntries {
   readonly #file: InputFile;
-  readonly #entries: FileEntry[] = [];
   readonly #ignoredFields = new Set<string>();
   readonly #etcd = { keys: 0, values: 0 };
+  #hasEntries = false;
   #hasTtlField = false;
 
   constructor(file: InputFile) {
@@ -62,7 +64,8 @@ export class RecordEntries {
     }
     const store = foreignStoreOf(record);
     if (store === undefined) {
-      this.#entries.push(selectsColumns(file.options) ? this.#selected(record) : this.#own(record));
+      file.entries.add(selectsColumns(file.options) ? this.#selected(record) : this.#own(record));
+      this.#hasEntries = true;
       return;
     }
     if (store.name === "etcd") {
@@ -70,10 +73,10 @@ export class RecordEntries {
       if (record.fields.has("value")) this.#etcd.values += 1;
     }
     const entry = foreignEntry(file, record, store);
-    if (entry !== undefined) this.#entries.push(entry);
+    if (entry !== undefined) file.entries.add(entry);
   }
 
-  end(): FileEntry[] {
+  end(): void {
     // etcd exports empty and omitted values identically, so an import could erase every value.
     if (this.#etcd.keys > 0 && this.#etcd.values === 0) {
       throw new WrongFile(
@@ -82,19 +85,18 @@ export class RecordEntries {
       );
     }
     const { ttlColumn } = this.#file.options;
-    if (typeof ttlColumn === "string" && !this.#hasTtlField && this.#entries.length > 0) {
+    if (typeof ttlColumn === "string" && !this.#hasTtlField && this.#hasEntries) {
       const what = `no entry has the field ${quote(ttlColumn)}; check --ttl-column.`;
       throw new WrongFile(what);
     }
     if (this.#ignoredFields.size > 0) {
       this.#file.notes.add(`Ignored the fields ${quoteAll([...this.#ignoredFields])}.`);
     }
-    return this.#entries;
   }
 
   #own(record: JsonRecord): FileEntry {
-    const { fields, line } = record;
-    const fail = (problem: string) => new WrongFile(problem, line);
+    const { fields, at } = record;
+    const fail = (problem: string) => new WrongFile(problem, at);
     const isDelete = fields.size === (fields.has("db") ? 3 : 2) && fields.get("deleted") === "true";
     const hasValue = fields.has("value") || fields.has("base64");
     const type = COLLECTION_TYPES.find((name) => name === fieldOf(record, "type"));
@@ -121,34 +123,34 @@ export class RecordEntries {
     const db = parseDatabase(fields.get("db")?.trim() ?? "0");
     if (db === undefined) throw fail(`expected 0 to ${LAST_DATABASE} in the field "db".`);
     const place = { ...named, key, ...(fields.has("db") && { db }) };
-    if (isDelete) return { ...place, value: "null", deleted: true, line };
+    if (isDelete) return { ...place, value: "null", deleted: true, at };
     if (isCollection) {
-      const collection = readContents(record, type, fail);
-      return { ...place, value: "null", collection, ...expiryOf(record, "ttl"), line };
+      const collection = readContents(record, type, this.#file.scratch);
+      return { ...place, value: "null", collection, ...expiryOf(record, "ttl"), at };
     }
     const [value, base64] = [fields.get("value"), fields.get("base64")];
     if ((value === undefined) === (base64 === undefined)) {
       throw fail('expected either the field "value" or, for raw bytes, "base64".');
     }
     const raw = base64 === undefined ? undefined : ({ raw: true } as const);
-    return { ...place, value: value ?? base64 ?? "", ...raw, ...expiryOf(record, "ttl"), line };
+    return { ...place, value: value ?? base64 ?? "", ...raw, ...expiryOf(record, "ttl"), at };
   }
 
   #selected(record: JsonRecord): FileEntry {
     const { options, notes } = this.#file;
     const { keyColumn = "key", valueColumn = "value", ttlColumn } = options;
-    const { fields, line } = record;
+    const { fields, at } = record;
     const isRaw = options.valueColumn === undefined && !fields.has("value") && fields.has("base64");
     const valueField = isRaw ? "base64" : valueColumn;
     const [keyText, value] = [fields.get(keyColumn), fields.get(valueField)];
     if (keyText === undefined || value === undefined) {
       const expected = `expected the fields ${quote(keyColumn)} and ${quote(valueColumn)}`;
-      throw new WrongFile(`${expected}, but found ${quoteAll([...fields.keys()])}.`, line);
+      throw new WrongFile(`${expected}, but found ${quoteAll([...fields.keys()])}.`, at);
     }
     // A numeric id becomes the key as it is written, with all its digits.
     const key = /^-?\d/.test(keyText) ? keyText : fieldOf(record, keyColumn);
     if (typeof key !== "string") {
-      throw new WrongFile(`expected a string or number in the field ${quote(keyColumn)}.`, line);
+      throw new WrongFile(`expected a string or number in the field ${quote(keyColumn)}.`, at);
     }
     const ttlField = ttlColumn ?? (keyColumn !== "ttl" && valueColumn !== "ttl" && "ttl");
     const expiry = ttlField === false ? undefined : expiryOf(record, ttlField);
@@ -157,10 +159,11 @@ export class RecordEntries {
     }
     if (ttlField !== false && fields.has(ttlField)) this.#hasTtlField = true;
     for (const field of fields.keys()) {
+      if (this.#ignoredFields.size > QUOTED_MAX) break;
       if (![keyColumn, valueField, ttlField].includes(field)) this.#ignoredFields.add(field);
     }
     const exact = keyColumn === "key" && binaryKeyOf(record);
-    return { key, ...exact, value, ...(isRaw && { raw: true }), ...expiry, line };
+    return { key, ...exact, value, ...(isRaw && { raw: true }), ...expiry, at };
   }
 }
 
@@ -170,24 +173,28 @@ function expiryOf(record: JsonRecord, field: string): { ttl: string } | undefine
   return { ttl: withTtlUnit(typeof ttl === "string" ? ttl : JSON.stringify(ttl)) };
 }
 
-type Fail = (problem: string) => Error;
-
-function readContents(record: JsonRecord, type: CollectionType | undefined, fail: Fail): Contents {
+function readContents(
+  record: JsonRecord,
+  type: CollectionType | undefined,
+  scratch: Scratch,
+): Contents<List<string>> {
+  const fail = (problem: string) => new WrongFile(problem, record.at);
   if (type === undefined) {
     throw fail(`expected one of ${COLLECTION_TYPES.join(", ")} in the field "type".`);
   }
   const listed = fieldOf(record, "members");
+  const isArray = Array.isArray(listed);
+  const found = record.members ?? (isArray ? listed : []);
+  const { members, highest } = readMembers(found, { type, scratch, at: record.at });
   const size = fieldOf(record, "size");
-  const isPart = size !== null && size !== (Array.isArray(listed) ? listed.length : undefined);
+  const isPart = size !== null && size !== (isArray ? members.length : undefined);
   if (isPart || fieldOf(record, "next") !== null || record.fields.has("groups")) {
     throw fail(`this ${type} lacks members; import the output of ${kvnode("export")} instead.`);
   }
-  if (!Array.isArray(listed)) throw fail('expected an array in the field "members".');
-  if (listed.length === 0 && !hasIds(type)) {
+  if (!isArray) throw fail('expected an array in the field "members".');
+  if (members.length === 0 && !hasIds(type)) {
     throw fail(`a ${type} can't be empty; to delete the key, use "deleted": true.`);
   }
-  const highest = checkMembers(type, listed, fail);
-  const members = listed.map((json) => JSON.stringify(json));
   const history = readHistory(record.fields);
   const loaded = historyFromJson(type, history);
   if (loaded === null) throw fail(`${HISTORY_RULE}.`);
@@ -197,38 +204,45 @@ function readContents(record: JsonRecord, type: CollectionType | undefined, fail
 }
 
 /**
- * Validates the members, and returns the highest member name (for a stream, its highest ID). The
- * records of consumer groups do not count.
+ * Validates and keeps the members of the collection at the offset `at`. `highest` is the highest
+ * member name (for a stream, its highest ID); the records of consumer groups do not count.
  */
-function checkMembers(type: CollectionType, listed: readonly unknown[], fail: Fail): string {
-  const numbers = new Map<string, number>();
+function readMembers(
+  listed: Iterable<unknown>,
+  { type, scratch, at }: { type: CollectionType; scratch: Scratch; at: number },
+) {
+  const fail = (problem: string) => new WrongFile(problem, at);
+  const members = emptyList<string>();
+  const groupsAndConsumers = new Set<string>();
   const parents = new Map<string | undefined, number>();
   let highest = "";
-  for (const [at, json] of listed.entries()) {
+  for (const json of listed) {
+    const text = JSON.stringify(json);
+    scratch.push(members, text, text.length);
+    const number = members.length;
     const member = memberFromJson(type, json);
-    // Refuse a score that overflows to Infinity, because JSON.stringify would turn it into null.
+    // Refuse a score that overflows to Infinity, because JSON.stringify turns it into null.
     const isHuge = Math.abs((json as { score?: number } | null)?.score ?? 0) === Infinity;
     if (member === undefined || (hasPositions(type) && member.name !== "") || isHuge) {
-      const found = quote(JSON.stringify(json));
-      throw fail(`member ${at + 1} must look like ${exampleFor(type, json)}, but is ${found}.`);
+      throw fail(
+        `member ${number} must look like ${exampleFor(type, json)}, but is ${quote(text)}.`,
+      );
     }
     const problem = member.ttlMs && ttlProblem((json as { ttl: string }).ttl);
-    if (problem) throw fail(`in member ${at + 1}, ${problem}.`);
+    if (problem) throw fail(`in member ${number}, ${problem}.`);
     if (hasPositions(type)) continue;
     const { name } = member;
-    const first = numbers.get(name);
-    if (first !== undefined) {
-      throw fail(`member ${at + 1} repeats member ${first}; keep only one of them.`);
-    }
-    numbers.set(name, at + 1);
-    if (isRecord(type, member)) parents.set(parentOf(member), at + 1);
-    else if (name > highest) highest = name;
+    scratch.addName("members", name, at, number);
+    if (isRecord(type, member)) {
+      parents.set(parentOf(member), number);
+      if (!Object.hasOwn(json as object, "id")) groupsAndConsumers.add(name);
+    } else if (name > highest) highest = name;
   }
   for (const [parent, number] of parents) {
-    if (parent === undefined || numbers.has(parent)) continue;
+    if (parent === undefined || groupsAndConsumers.has(parent)) continue;
     throw fail(`member ${number} names a group or consumer that is not a member; add it.`);
   }
-  return highest;
+  return { members, highest };
 }
 
 /** `keyBase64` takes precedence over `key`, which is then only a printable form. */
@@ -238,5 +252,5 @@ function binaryKeyOf(record: JsonRecord) {
   const key = typeof base64 === "string" ? keyFromBase64(base64) : undefined;
   if (key !== undefined) return { key, isBinary: true } as const;
   const what = `expected the base64 of at most ${KEY_BYTES_MAX} bytes in the field "keyBase64".`;
-  throw new WrongFile(what, record.line);
+  throw new WrongFile(what, record.at);
 }

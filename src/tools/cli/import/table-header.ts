@@ -1,5 +1,4 @@
 /** Finds the header of a table, checks the lines above it, and determines each column's meaning. */
-import { csvRows, type Row } from "./csv-rows.ts";
 import {
   type InputFile,
   type InputOptions,
@@ -8,21 +7,26 @@ import {
   selectsColumns,
   WrongFile,
 } from "./input-file.ts";
+import { cellsOf } from "./table-rows.ts";
 
 const DELIMITERS = [",", ";", "\t", "|"];
 /** How many lines are searched for the header. A title and empty rows may precede it. */
 const HEADER_WITHIN_LINES = 30;
+/** A longer line is not a header, so the rest of it is not read. */
+const LINE_BYTES_MAX = 1024 * 1024;
 /** Excel declares the delimiter with this line. */
-const SEP_LINE = /^"?sep=(.)"?[\r\n]*$/i;
+const SEP_LINE = /^"?sep=(.)"?$/i;
 
-export interface Header {
-  /** The line as it is in the file. */
+interface TextLine {
+  /** Without the line break. */
   readonly text: string;
-  readonly delimiter: string;
-  /** From 1. */
-  readonly line: number;
-  /** The index in the file's text at which the rows start. */
+  /** The offsets at which this line and the next one start. */
+  readonly at: number;
   readonly end: number;
+}
+
+export interface Header extends TextLine {
+  readonly delimiter: string;
   /** The result of `columnName` for each cell. */
   readonly names: readonly string[];
 }
@@ -33,19 +37,20 @@ export function columnName(cell: string): string {
 }
 
 /** The first line that names the key and value columns. Throws WrongFile if none does. */
-export function findHeader(file: InputFile, text: string): Header {
-  const limit = HEADER_WITHIN_LINES + (file.options.skipLines ?? 0);
-  const lines = Array.from(text.matchAll(/[^\r\n]*(?:\r\n?|\n|$)/g).take(limit), ([line]) => line);
-  const [, declared] = SEP_LINE.exec(lines[0] ?? "") ?? [];
+export function findHeader(file: InputFile): Header {
+  const lines = Array.from(file.text.lines(file.start).take(HEADER_WITHIN_LINES), (line) => {
+    const { start, end, next } = line;
+    const text = file.text.text({ start, end: Math.min(end, start + LINE_BYTES_MAX) });
+    return { text, at: start, end: next };
+  });
+  const [, declared] = SEP_LINE.exec(lines[0]?.text ?? "") ?? [];
   const delimiters = declared === undefined ? DELIMITERS : [declared];
   const required = requiredNames(file.options);
-  let end = 0;
   for (const [index, line] of lines.entries()) {
-    end += line.length;
     for (const delimiter of delimiters) {
-      const names = cellsOf(line, delimiter).map(columnName);
+      const names = cellsOf(line.text, delimiter).map(columnName);
       if (!required.every((name) => names.includes(name))) continue;
-      const header = { text: line, delimiter, line: index + 1, end, names };
+      const header = { ...line, delimiter, names };
       checkLinesAbove(file, lines.slice(0, index), header);
       return header;
     }
@@ -57,52 +62,45 @@ function requiredNames({ keyColumn = "key", valueColumn = "value" }: InputOption
   return [keyColumn, valueColumn].map(columnName);
 }
 
-function cellsOf(line: string, delimiter: string): readonly string[] {
-  try {
-    return csvRows(line, { delimiter, isPadded: true })[0]?.cells ?? [];
-  } catch {
-    return line.trim().split(delimiter);
-  }
-}
-
 /**
  * Throws if a line above the header looks like data, as happens when a file is sorted with its
  * header. Only a title or a comment may be skipped.
  */
-function checkLinesAbove(file: InputFile, lines: readonly string[], header: Header): void {
-  for (const [index, line] of lines.entries()) {
-    const filled = cellsOf(line, header.delimiter).filter((cell) => cell.trim() !== "");
-    if (filled.length === 0 || SEP_LINE.test(line)) continue;
-    if (filled.length > 1 && !line.startsWith("# ")) {
+function checkLinesAbove(file: InputFile, lines: readonly TextLine[], header: Header): void {
+  for (const { text, at } of lines) {
+    const filled = cellsOf(text, header.delimiter).filter((cell) => cell.trim() !== "");
+    if (filled.length === 0 || SEP_LINE.test(text)) continue;
+    if (filled.length > 1 && !text.startsWith("# ")) {
+      const line = file.text.lineAt(header.at);
       throw new WrongFile(
-        `this looks like a data row, but the header is below it in line ${header.line}; move the ` +
-          `header to the top, or use --skip-lines ${header.line - 1} to ignore the lines above it.`,
-        index + 1,
+        `this looks like a data row, but the header is below it in line ${line}; move the ` +
+          `header to the top, or use --skip-lines ${line - 1} to ignore the lines above it.`,
+        at,
       );
     }
-    file.notes.add(`Skipped line ${index + 1} above the header: ${quote(line.trim())}`);
+    file.notes.add(`Skipped line ${file.text.lineAt(at)} above the header: ${quote(text.trim())}`);
   }
 }
 
-function missingHeader(file: InputFile, lines: readonly string[], delimiters: readonly string[]) {
+function missingHeader(file: InputFile, lines: readonly TextLine[], delimiters: readonly string[]) {
   const expected = `expected the columns ${requiredNames(file.options).map(quote).join(" and ")}`;
-  const rows = lines.flatMap((text, index) => {
+  const rows = lines.flatMap(({ text, at }) => {
     if (text.trim() === "" || SEP_LINE.test(text)) return [];
     const cells = delimiters
       .map((delimiter) => cellsOf(text, delimiter).filter((cell) => cell !== ""))
       .reduce((most, other) => (other.length > most.length ? other : most));
-    return [{ text, cells, line: index + 1 }];
+    return [{ text, cells, at }];
   });
   const [first] = rows;
   if (first === undefined) return new WrongFile(`it is empty; ${expected}.`);
   if (/^\s*[[{]/.test(first.text)) {
     return new WrongFile("this looks like JSON; use --format json or --format jsonl.");
   }
-  const { cells, line } = rows.find((row) => row.cells.length > 1) ?? first;
+  const { cells, at } = rows.find((row) => row.cells.length > 1) ?? first;
   return new WrongFile(
     `${expected}, but found ${quoteAll(cells)}; choose columns with --key-column and ` +
       "--value-column, or add a header line.",
-    line,
+    at,
   );
 }
 
@@ -120,34 +118,37 @@ const TYPES = ["", "text", "json", "base64"];
  * Finds the columns by name. Throws WrongFile if a column is ambiguous. An unknown column is an
  * error too, unless the user has selected the columns.
  */
-export function findColumns(file: InputFile, header: Header, rows: readonly Row[]): Columns {
+export async function findColumns(
+  file: InputFile,
+  header: Header,
+  everyRow: (test: (cells: readonly string[]) => boolean) => Promise<boolean>,
+): Promise<Columns> {
   const { keyColumn = "key", valueColumn = "value", ttlColumn } = file.options;
-  const { names, line } = header;
+  const { names, at } = header;
   const indexOf = (wanted: string) => {
     const name = columnName(wanted);
     if (names.indexOf(name) === names.lastIndexOf(name)) return names.indexOf(name);
-    throw new WrongFile(`the column ${quote(name)} appears twice; rename one.`, line);
+    throw new WrongFile(`the column ${quote(name)} appears twice; rename one.`, at);
   };
   const [key, value] = [indexOf(keyColumn), indexOf(valueColumn)];
   const unlessTaken = (index: number) => (index === key || index === value ? -1 : index);
   const ttl = ttlColumn === false ? -1 : unlessTaken(indexOf(ttlColumn ?? "ttl"));
   if (typeof ttlColumn === "string" && ttl === -1) {
     const what = `expected a TTL column ${quote(ttlColumn)}, but found ${quoteAll(names)}`;
-    throw new WrongFile(`${what}; check --ttl-column.`, line);
+    throw new WrongFile(`${what}; check --ttl-column.`, at);
   }
   const isSelected = selectsColumns(file.options);
   let type = unlessTaken(indexOf("type"));
   // In another program's table, "type" usually means something else.
-  if (isSelected && !rows.every(({ cells }) => TYPES.includes(columnName(cells[type] ?? "")))) {
-    type = -1;
-  }
+  const hasType = (cells: readonly string[]) => TYPES.includes(columnName(cells[type] ?? ""));
+  if (isSelected && type !== -1 && !(await everyRow(hasType))) type = -1;
   const used = [key, value, type, ttl];
   const unused = names.filter((name, index) => name !== "" && !used.includes(index));
   if (unused.length > 0 && !isSelected) {
     throw new WrongFile(
       `the column ${quote(unused[0] ?? "")} is unknown; the columns are key, value, type and ` +
         "ttl. To ignore the others, use --key-column key --value-column value.",
-      line,
+      at,
     );
   }
   if (unused.length > 0) file.notes.add(`Ignored the columns ${quoteAll(unused)}.`);

@@ -8,10 +8,10 @@ import { sizeOf } from "#core/entries/formats/value.ts";
 import { inParts } from "#server/redis-files/parts.ts";
 import type { BulkOperation } from "./bulk-writer.ts";
 
-export interface Contents extends HistoryJson {
+export interface Contents<Members = readonly string[]> extends HistoryJson {
   readonly type: CollectionType;
   /** As JSON text, in order; see entries/collections/member-json.ts. */
-  readonly members: readonly string[];
+  readonly members: Members;
 }
 
 export interface StoredEntry {
@@ -27,7 +27,9 @@ export interface StoredEntry {
   readonly collection?: Contents;
 }
 
-export function putOperation(entry: StoredEntry & Pick<CollectionKey, "db">): BulkOperation {
+export function putOperation(
+  entry: Omit<StoredEntry, "collection"> & Pick<CollectionKey, "db">,
+): BulkOperation {
   const { db, key, value, raw, ttl, expiresAtMs } = entry;
   const time = expiresAtMs === undefined ? "" : `,"expiresAtMs":${expiresAtMs}`;
   const lasting = `{"put":${JSON.stringify(key)},"${raw ? "base64" : "value"}":${value}${time}}`;
@@ -114,7 +116,7 @@ export function withTtl(member: string, ttl: string | undefined): string {
 /** Yields the `load` operations of a collection, at least one. They must be applied in order. */
 export function* loadOperations(
   entry: Omit<CollectionKey, "type"> & { readonly ttl?: string | undefined },
-  { type, members: all, ...history }: Contents,
+  { type, members: all, ...history }: Contents<Iterable<string>>,
 ): Generator<BulkOperation> {
   const target = { ...entry, type };
   for (const { members, isFirst, isLast } of chunksOf(all)) {
@@ -124,12 +126,12 @@ export function* loadOperations(
 }
 
 /** The size of the value as MAX_VALUE_BYTES counts it. */
-export function valueBytesOf({ value, raw }: StoredEntry): number {
+export function valueBytesOf({ value, raw }: Pick<StoredEntry, "value" | "raw">): number {
   return raw ? Buffer.byteLength(JSON.parse(value), "base64") : sizeOf({ value });
 }
 
 /** The member with the longest string, and the size of that string as MAX_VALUE_BYTES counts it. */
-export function largestMemberOf({ type, members }: Contents) {
+export function largestMemberOf({ type, members }: Contents<Iterable<string>>) {
   let largest: { bytes: number; member: string | undefined } = { bytes: 0, member: undefined };
   for (const member of members) {
     if (Buffer.byteLength(member) <= largest.bytes) continue;
@@ -141,6 +143,6 @@ export function largestMemberOf({ type, members }: Contents) {
   return largest;
 }
 
-export function chunksOf(members: readonly string[]) {
+export function chunksOf(members: Iterable<string>) {
   return inParts(members, (text) => text.length);
 }

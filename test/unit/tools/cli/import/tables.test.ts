@@ -6,6 +6,8 @@ import { importFiles } from "../../../../support/in-process/import-files.ts";
 
 const { read, notes, refusal } = importFiles();
 
+const utf16 = (text: string) => Buffer.from(text, "utf16le");
+
 describe("a table in a common variant", () => {
   const TABLE = 'key,value\na,Ärger\nb,"x, y"\nc,007\n';
   const ENTRIES = [
@@ -31,7 +33,12 @@ describe("a table in a common variant", () => {
     ["in Markdown", "| key | value |\n|---|---|\n| a | Ärger |\n| b | x, y |\n| c | 007 |\n"],
     ["with a comment", `# made by hand, in May\n${TABLE}`],
     ["with a long title and --skip-lines", `Date,2026\nBy,Ada\n${TABLE}`, { skipLines: 2 }],
-    ["as UTF-16 without a byte-order mark", iconv.encode(TABLE, "utf-16be")],
+    ["as UTF-16 with --encoding", iconv.encode(TABLE, "utf-16be"), { encoding: "utf-16be" }],
+    [
+      "with a byte-order mark, which overrides --encoding",
+      `\ufeff${TABLE}`,
+      { encoding: "latin1" },
+    ],
     ["as Windows-1252 with --encoding", iconv.encode(TABLE, "win1252"), { encoding: "win1252" }],
   ])("%s", async (_how, content, options = {}) => {
     expect(await read("table.csv", content, options)).toEqual(ENTRIES);
@@ -86,6 +93,23 @@ describe("selected columns", () => {
   });
 });
 
+test("characters and line breaks survive the boundaries of chunks", async () => {
+  const value = "😀\ufffd\r\n".repeat(60_000);
+  for (const key of ["a", "ab", "abc", "abcd", "abcde"]) {
+    const table = `\ufeffkey,value\r\n${key},"${value}"\r\n`;
+    for (const content of [table, utf16(table).swap16()]) {
+      expect(await read("a.csv", content)).toEqual([{ key, value: JSON.stringify(value) }]);
+    }
+    expect(await refusal("a.csv", `${table}${key},2`)).toContain("line 60003: the key");
+  }
+});
+
+test("a quote is content inside an unquoted cell, and doubled inside a quoted one", async () => {
+  const entries = await read("a.csv", 'key,value\na,5" pipe\nb,"""x"" y"\n');
+  expect(entries.map(({ value }) => JSON.parse(value))).toEqual(['5" pipe', '"x" y']);
+});
+
+const SJIS = { encoding: "sjis" };
 const ID_NAME = { keyColumn: "id", valueColumn: "name" };
 
 test.each<[string, string | Uint8Array, InputOptions?]>([
@@ -115,7 +139,13 @@ test.each<[string, string | Uint8Array, InputOptions?]>([
   ["may separate thousands or decimals", "key;value;ttl\na;1;3.600\n"],
   ["line 2: the key is reserved", "key,value\n\0kvnode\0x,1\n"],
   ["line 3: the text is not valid UTF-8", iconv.encode("key,value\na,x\nb,ü\n", "win1252")],
-  ["the text is UTF-8, not latin1", "key,value\na,ü\n", { encoding: "latin1" }],
+  ["line 2: the text is not valid UTF-8", Buffer.from("key,value\na,\ufffd").subarray(0, -1)],
+  ["line 2: the text is not valid utf-16le", utf16("\ufeffkey,value\na,\ud800\nb,1")],
+  ["line 2: the text is not valid utf-16le", utf16("\ufeffkey,value\na,12").subarray(0, -1)],
+  ["line 2: the text is not valid sjis", Buffer.from("key,value\na,\x81", "latin1"), SJIS],
+  ["--encoding utf-16le", utf16("key,value\na,1\n")],
+  ["--encoding utf-16le", utf16("key,value\na,ü\n").swap16()],
+  ["--encoding utf-16le", utf16("Отчет\nkey,value\na,1\n")],
   ["it ends with zero bytes", "key,value\na,10\0\0\0"],
   ["this looks like JSON", '{"a":1}'],
 ])("a table is refused with: %s (%#)", async (message, content, options = {}) => {
