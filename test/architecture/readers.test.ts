@@ -39,8 +39,7 @@ const ALLOWED = [
   "core/engine/view.ts",
   // Its ranks include hidden keys, which it passes with `hiddenFrom`.
   "core/engine/key-listing.ts",
-  // They use the ranks of function libraries, which no flush hides.
-  "core/routing/replicas.ts",
+  // It uses the ranks of function libraries, which no flush hides.
   "server/serving/rdb/download.ts",
 ].map((path) => `src/${path}`);
 

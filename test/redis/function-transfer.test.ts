@@ -99,7 +99,7 @@ describe("with a cluster", () => {
     expect((await run(workers[0], ["check"])).stdout).toContain(": 1 key.");
   });
 
-  test("every node's backup has each library once, or else its earlier format", async () => {
+  test("every node's backup has each library once, and none after a flush", async () => {
     const expectEverywhere = async (expected: unknown[]) => {
       for (const node of [leader, follower, ...workers]) {
         await waitUntil(async () => Bun.deepEquals(await backupAt(node, "?level=local"), expected));
@@ -109,7 +109,7 @@ describe("with a cluster", () => {
     await Promise.all([leader, workers[0]].map(filled));
     await expectEverywhere([4, 2, ["raw", "shop"]]);
     await Promise.all([leader, workers[0]].map(emptied));
-    await expectEverywhere([1, undefined, []]);
+    await expectEverywhere([4, undefined, []]);
   });
 });
 

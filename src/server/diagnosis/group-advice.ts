@@ -300,7 +300,10 @@ function waitingNote({ leader }: Group, flags: TlsFlags): Note | undefined {
 }
 
 /** Names the members that an incomplete upgrade waits for. */
-export function upgradeNote({ members, leader }: Group): Note | undefined {
+export function upgradeNote(group: Group): Note | undefined {
+  // A refused link has its own advice, which may be to stop all nodes.
+  if (refusalsIn(group).length > 0) return undefined;
+  const { members, leader } = group;
   const reports = members.flatMap(({ status }) => status ?? []);
   const levelMaxOf = ({ featureLevelMax = 0 }: LevelStatus) => featureLevelMax;
   const newest = maxOf(reports.map(levelMaxOf), 0);

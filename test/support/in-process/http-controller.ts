@@ -50,7 +50,7 @@ export function startHttpController(
     maxValueBytes: MAX_VALUE_BYTES,
     pendingBytes: PENDING_BYTES,
     forwardTimeoutMs,
-    version: "0.0.0",
+    version: "1.0.0",
   });
   server.app = app;
   const stop = async () => {

@@ -106,7 +106,7 @@ export function startHttpNode(options: HttpNodeOptions): HttpNode {
     pendingBytes: PENDING_BYTES,
     connections: server.connections,
     forwardTimeoutMs: replicationTimeoutMs,
-    version: "0.0.0",
+    version: "1.0.0",
   });
   server.app = app;
   node.start();

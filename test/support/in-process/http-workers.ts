@@ -132,7 +132,7 @@ export function startHttpWorker({
     pendingBytes: PENDING_BYTES,
     connections: server.connections,
     forwardTimeoutMs: settings.replicationTimeoutMs,
-    version: "0.0.0",
+    version: "1.0.0",
   });
   server.app = app;
   worker.start();

@@ -163,6 +163,7 @@ test("an incomplete upgrade names the members that are old or down", () => {
   expect(noteFor(UPGRADED, PREVIOUS, DOWN)).toContain("upgrade or start http://b and http://c");
   expect(noteFor({ ...UPGRADED, featureLevel: 8 }, UPGRADED, DOWN)).toBeUndefined();
   expect(noteFor(PREVIOUS, PREVIOUS, DOWN)).toBeUndefined();
+  expect(noteFor({ ...UPGRADED, refusals: { "http://b": "b is old" } }, PREVIOUS)).toBeUndefined();
   expect(noteFor({ ...UPGRADED, blank: true }, DOWN)).toBeUndefined();
 });
 
