@@ -102,18 +102,15 @@ export function memberTexts(text: string): Map<string, string> {
   return members;
 }
 
-/** Calls `found` with each member's name, its raw JSON and the offset of its name. */
-export function eachMember(
-  text: string,
-  found: (name: string, value: string, at: number) => void,
-): void {
+/** Calls `found` with each member's name and its raw JSON. */
+export function eachMember(text: string, found: (name: string, value: string) => void): void {
   let at = nextToken(text, text.indexOf("{") + 1);
   while (text.charCodeAt(at) !== CLOSE_OBJECT) {
     const nameEnd = endOfString(text, at);
     const name = JSON.parse(text.slice(at, nameEnd)) as string;
     const start = nextToken(text, nextToken(text, nameEnd) + 1);
     const end = endOfValue(text, start);
-    found(name, text.slice(start, end).trimEnd(), at);
+    found(name, text.slice(start, end).trimEnd());
     at = nextToken(text, end);
   }
 }
@@ -139,12 +136,12 @@ export function elementTexts(text: string): string[] {
   return elements;
 }
 
-/** Calls `found` with each element's raw JSON and its offset. */
-export function eachElement(text: string, found: (element: string, at: number) => void): void {
+/** Calls `found` with each element's raw JSON. */
+export function eachElement(text: string, found: (element: string) => void): void {
   let at = nextToken(text, text.indexOf("[") + 1);
   while (text.charCodeAt(at) !== CLOSE_ARRAY) {
     const end = endOfValue(text, at);
-    found(text.slice(at, end).trimEnd(), at);
+    found(text.slice(at, end).trimEnd());
     at = nextToken(text, end);
   }
 }

@@ -64,7 +64,7 @@ function addFileOptions(command: Command): Option[] {
   const first = command.options.length;
   command
     .addOption(formatOption("rdb"))
-    .option("--encoding <name>", "the encoding of a non-Unicode file, such as windows-1252")
+    .option("--encoding <name>", "for text that is not UTF-8, such as windows-1252")
     .option("--key-column <name>", "the column or JSON field with the keys (default: key)")
     .option("--value-column <name>", "the column or JSON field with the values (default: value)")
     .option("--ttl-column <name>", "the column or JSON field with the TTLs (default: ttl)")

@@ -7,7 +7,7 @@ import {
   printableKey,
   TEXT_KEY_BYTES_MAX,
 } from "#base/encoding/binary-keys.ts";
-import { findUnkeepable, tryParse } from "#base/encoding/json-text.ts";
+import { findUnkeepable } from "#base/encoding/json-text.ts";
 import { readDuration, readMs } from "#base/text/duration.ts";
 import { checkKey, keyOfBytes } from "#core/contracts/requests/keys.ts";
 import { TTL_MS_MAX, TTL_YEARS_MAX } from "#core/contracts/requests/transaction.ts";
@@ -40,7 +40,7 @@ export class CheckedEntries implements Iterable<FileEntry> {
     return this.#list.length;
   }
 
-  /** Throws WrongFile for an entry that no node would accept. */
+  /** The value must be valid JSON. Throws WrongFile for an entry that no node would accept. */
   add(entry: FileEntry): void {
     const { db = selectedDatabase(), key, value, raw, ttl, collection, at } = entry;
     const problem =
@@ -120,9 +120,6 @@ function keyProblem(key: string): string | undefined {
 }
 
 function jsonProblem(value: string): string | undefined {
-  if (tryParse(value) === undefined) {
-    return `the value ${quote(value)} is not valid JSON; use the type text to store it as a string`;
-  }
   const lost = findUnkeepable(value);
   return lost === undefined ? undefined : `the value cannot be stored exactly: ${lost}`;
 }

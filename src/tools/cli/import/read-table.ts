@@ -1,5 +1,6 @@
 /** Reads CSV and TSV as entries. */
 
+import { tryParse } from "#base/encoding/json-text.ts";
 import { unguardText } from "../transfer/formats.ts";
 import { withTtlUnit } from "./check-entries.ts";
 import { type FileEntry, type InputFile, quote, selectsColumns, WrongFile } from "./input-file.ts";
@@ -121,6 +122,10 @@ function entryOf({ cells, at }: Row, columns: Columns): FileEntry {
     case "text":
       return { key, value: JSON.stringify(unguardText(cell)), ...expiry, at };
     case "json":
+      if (tryParse(cell.trim()) === undefined) {
+        const advice = "use the type text to store it as a string.";
+        throw new WrongFile(`the value ${quote(cell.trim())} is not valid JSON; ${advice}`, at);
+      }
       return { key, value: cell.trim(), ...expiry, at };
     case "base64":
       return { key, value: JSON.stringify(unguardText(cell).trim()), raw: true, ...expiry, at };

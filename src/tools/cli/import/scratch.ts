@@ -15,6 +15,7 @@ const SCHEMA = `
 
 /** A list's items move to the disk in blocks of about this size. */
 const BLOCK_BYTES = 64 * 1024;
+const LARGE_BLOCK_BYTES = 4 * 1024 * 1024;
 
 /** A list in a `Scratch`. It is plain data, so it can be part of an item of another list. */
 export interface List<Item> {
@@ -52,15 +53,19 @@ export class Scratch implements Disposable {
     list.length += 1;
     list.tailBytes += bytes;
     if (list.tailBytes < BLOCK_BYTES) return;
-    list.blocks.push(Number(this.#inserts.blocks.run(JSON.stringify(list.tail)).lastInsertRowid));
+    const block = JSON.stringify(list.tail);
+    collectAfter(block);
+    list.blocks.push(Number(this.#inserts.blocks.run(block).lastInsertRowid));
     list.tail = [];
     list.tailBytes = 0;
   }
 
   *items<Item>({ blocks, tail }: List<Item>): Generator<Item> {
     for (const id of blocks) {
-      const block = this.#db.query("SELECT items FROM blocks WHERE rowid = ?").get(id);
-      yield* JSON.parse((block as { items: string }).items) as Item[];
+      const row = this.#db.query("SELECT items FROM blocks WHERE rowid = ?").get(id);
+      const block = (row as { items: string }).items;
+      collectAfter(block);
+      yield* JSON.parse(block) as Item[];
     }
     yield* tail;
   }
@@ -89,4 +94,9 @@ export class Scratch implements Disposable {
   [Symbol.dispose](): void {
     this.#db.close();
   }
+}
+
+/** A large value is copied several times, and the runtime would let the copies of many pile up. */
+function collectAfter(block: string): void {
+  if (block.length > LARGE_BLOCK_BYTES) Bun.gc(true);
 }

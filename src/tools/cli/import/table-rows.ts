@@ -42,10 +42,12 @@ export async function eachRow(
   onRow: (row: Row) => void,
 ): Promise<void> {
   let at = start;
-  const on_record = (cells: string[], { bytes }: { bytes: number }) => {
+  let linesBefore = 0;
+  const on_record = (cells: string[], { bytes, lines }: { bytes: number; lines: number }) => {
     checkQuotes(text, cells, { start: at, end: start + bytes });
     if (cells.some((cell) => cell.trim() !== "")) onRow({ cells, at });
     at = start + bytes;
+    linesBefore = lines;
     return null;
   };
   const parser = parse({ ...OPTIONS, delimiter, trim: isPadded, on_record });
@@ -55,10 +57,12 @@ export async function eachRow(
     if (!(error instanceof CsvError)) throw error;
     // The parser counts the bytes up to the end of the last complete cell.
     const cellAt = start + parser.info.bytes;
-    if (error.code === "CSV_QUOTE_NOT_CLOSED") throw unclosedQuote(cellAt);
-    if (error.code !== "CSV_MAX_RECORD_SIZE") throw textAfterQuote(cellAt);
-    const advice = "check for a quote that is not closed, or shorten the value.";
-    throw new WrongFile(`this row is longer than any node accepts; ${advice}`, cellAt);
+    if (error.code === "CSV_MAX_RECORD_SIZE") {
+      const advice = "check for a quote that is not closed, or shorten the value.";
+      throw new WrongFile(`this row is longer than any node accepts; ${advice}`, cellAt);
+    }
+    const isOpen = error.code === "CSV_QUOTE_NOT_CLOSED" || parser.info.lines > linesBefore + 1;
+    throw isOpen ? unclosedQuote(cellAt) : textAfterQuote(cellAt);
   }
 }
 

@@ -4,13 +4,13 @@ import { closeSync, openSync, readdirSync, readSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { succeeds } from "#base/attempt.ts";
+import { VALUE_BYTES_MAX } from "#base/encoding/value-bytes.ts";
 import { kvnode } from "#base/text/terms.ts";
 import { findAppendOnly } from "#server/redis-aof/find.ts";
 import { readRdb, verifyRdb } from "#server/redis-files/rdb/read.ts";
 import { RedisFileError, type RedisRecord } from "#server/redis-files/records.ts";
 import { count, printNote } from "../../io/output.ts";
 import { extensionOf } from "../../transfer/formats.ts";
-import { VALUE_BYTES_MAX } from "../redis/scan.ts";
 
 const LIMITS = { stringBytesMax: VALUE_BYTES_MAX };
 

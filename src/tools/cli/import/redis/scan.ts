@@ -1,6 +1,6 @@
 /** Reads the keys of one Redis server with their TTLs, a few megabytes at a time. */
 
-import { type JsonValue, valueFromBytes } from "#base/encoding/value-bytes.ts";
+import { type JsonValue, VALUE_BYTES_MAX, valueFromBytes } from "#base/encoding/value-bytes.ts";
 import { COLLECTION_TYPES, type CollectionType, hasIds } from "#base/keyspace/collection-types.ts";
 import { keyBytesProblem } from "../check-entries.ts";
 import {
@@ -19,8 +19,6 @@ import { streamPartsOf } from "./group-pages.ts";
 import { fetchBytesFor } from "./source-memory.ts";
 
 const SCAN_COUNT = 1_000;
-/** The highest MAX_VALUE_BYTES that a node can have; larger values are not even fetched. */
-export const VALUE_BYTES_MAX = 64 * 1024 * 1024;
 const RECENT_KEYS = 20_000;
 const PTTL = { missing: -2, persistent: -1 };
 

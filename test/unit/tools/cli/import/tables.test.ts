@@ -132,6 +132,7 @@ test.each<[string, string | Uint8Array, InputOptions?]>([
   ["line 2: the quote that opens in this line is not", 'key,value\na,"x\nb,2\nc,"y"\n'],
   ["line 3: the quote that opens in this line is not", 'key,value\na,5" pipe\nb,"x\nc,3\n'],
   ["line 3: the quote that opens in this line is not", 'key,value\n"a\nb","x\nc,3\n'],
+  ["line 2: the quote that opens in this line is not", 'key , value\na , "x\nb , "y"\n'],
   ["line 2: text follows a closing quote", 'key,value\na,"x" y\n'],
   ['line 2: the value "TRUE" is not valid JSON', "key,value,type\na,TRUE,json\n"],
   ['line 2: the ttl "-1" is not a positive duration', "key,value,ttl\na,1,-1\n"],
