@@ -33,6 +33,11 @@ const SKIPPED_MAX = 2_000;
  * they are in one hash, more are removed, because a hash can change only once per commit.
  */
 const FIELD_PORTIONS = { ofMany: 1 / 2, ofOne: 8 };
+/**
+ * A packed hash is read and replicated whole, so it counts as one entry for each this many bytes.
+ * Otherwise a portion of large ones would block the node, and fill the queues to the followers.
+ */
+const PACKED_BYTES_PER_ENTRY = 256;
 
 export class Expiry {
   readonly #parts: BatchParts;
@@ -119,9 +124,19 @@ export class Expiry {
       const more = this.#expiredFields(Math.min(FIELD_PORTIONS.ofOne * limit, STEP_ENTRIES));
       hashes = new Map(more.entries().take(1));
     }
-    for (const [key, entries] of hashes) this.#removeFields(key, entries);
+    let handled = 0;
+    for (const [key, entries] of hashes) {
+      handled += entries[0] === key ? this.#weightOfPacked(key) : entries.length;
+      this.#removeFields(key, entries);
+      if (handled >= limit) break;
+    }
     this.#keepSweeping();
-    return hashes.values().reduce((sum, { length }) => sum + length, 0);
+    return handled;
+  }
+
+  #weightOfPacked(key: string): number {
+    const metadata = this.#parts.leader.replica.storedHeader(key)?.value ?? "";
+    return 1 + Math.floor(metadata.length / PACKED_BYTES_PER_ENTRY);
   }
 
   /** Returns the entry keys of up to `limit` expired fields, grouped by the key of their hash. */

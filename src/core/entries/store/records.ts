@@ -16,7 +16,14 @@
 import { readKey } from "#base/encoding/packed-keys.ts";
 import { chunkSizeIn } from "../collections/member-chunks.ts";
 import { isMemberKind, KIND_AT, PREFIX_LENGTH } from "../collections/member-entry.ts";
-import { ID_LENGTH, PACKED_MARK, parseMetadata, TTL_MARK } from "../collections/metadata.ts";
+import {
+  fromDigits,
+  ID_LENGTH,
+  PACKED_MARK,
+  parseMetadata,
+  TIME_DIGITS,
+  TTL_MARK,
+} from "../collections/metadata.ts";
 import {
   type BodyBytes,
   clientVersionAt,
@@ -103,9 +110,9 @@ export class Records {
    */
   earliestMs(number: number): number | undefined {
     const { bytes } = this.#locate(number);
-    const mark = bytes[valueStartAt(bytes, this.#bodyStart) + ID_LENGTH + 1];
-    if (mark !== TTL_MARK.charCodeAt(0)) return undefined;
-    return parseMetadata(storedValueIn(this.body(number)) as string).earliestMs;
+    const mark = valueStartAt(bytes, this.#bodyStart) + ID_LENGTH + 1;
+    if (bytes[mark] !== TTL_MARK.charCodeAt(0)) return undefined;
+    return fromDigits(String.fromCharCode(...bytes.subarray(mark + 1, mark + 1 + TIME_DIGITS)));
   }
 
   /**

@@ -192,6 +192,20 @@ test("a sweep stays short after a burst of writes", async () => {
   expect(store.replica.keys).toBe(969);
 });
 
+test("a sweep rewrites only a few large packed hashes at once, and all in the end", async () => {
+  const store = new Store();
+  const pairs = times(500, (at) => `f${at} value`).join(" ");
+  const lines = times(40, (at) => `HSET h${at} ${pairs}|HPEXPIRE h${at} 9 FIELDS 1 f0`);
+  await store.askAll(lines.join("|"));
+  store.nowMs = 10;
+  store.hasShortSteps = true;
+  const left = () => store.replica.expiredFields(store.nowMs, 99).length;
+  store.sweep();
+  expect(left()).toBe(37);
+  for (let step = 0; step < 13; step++) store.sweep();
+  expect(left()).toBe(0);
+});
+
 test("the fields of a deleted hash are left to the cleanup", async () => {
   const store = new Store();
   await store.ask("HSETEX h PX 9 FIELDS 1 LONG 1");
