@@ -68,32 +68,47 @@ describe.if(isAvailable).each(VERSIONS)("a directory of %s", (version) => {
   });
 });
 
-describe.if(isAvailable && LONG_SUITE)("release", () => {
-  // In a directory of a later release, TTLs follow the wall clock even then.
-  test.each(["SIGTERM", "SIGKILL"] as const)(
-    "0.9 leaves a directory that survives a late boot after %s",
-    async (signal) => {
-      using clock = new MovableClock();
-      const [directory, { env }] = [newDirectory(), clock];
-      await using old = await start(directory, [], { command: commandOf("0.9") });
-      const atMs = await write(old);
+/** The releases that have used a directory, of which the first has a clock with a late origin. */
+const HISTORIES = byTier<[string, NodeJS.Signals][]>({
+  all: [["0.9", "SIGTERM"]],
+  long: [
+    ["0.9", "SIGTERM"],
+    ["0.9", "SIGKILL"],
+    [`0.9 and ${PREVIOUS}`, "SIGKILL"],
+  ],
+});
+
+test.if(isAvailable).each(HISTORIES)(
+  "a directory of %s keeps Unix times through a late boot after %s, like a new one",
+  async (history, signal) => {
+    using clock = new MovableClock();
+    const [directory, { env }] = [newDirectory(), clock];
+    let atMs: number | undefined;
+    for (const version of history.split(" and ")) {
+      await using old = await start(directory, [], { command: commandOf(version) });
+      atMs ??= await write(old);
       await old.stop(signal);
+    }
 
-      clock.setOffset(-MONTH_MS);
-      await using late = await start(directory, [], { env });
-      expect(await late.ask("TTL key")).toBeWithin(86_300, 86_401);
-      await late.ask(`SET new 1 PXAT ${clock.now() + HOUR_MS}`);
-      await late.stop(signal);
+    clock.setOffset(-MONTH_MS);
+    await using late = await start(directory, [], { env });
+    await expectTimes(late, atMs as number, 10);
+    await late.ask(`SET token 1 PXAT ${Date.now() + HOUR_MS}`);
+    await late.ask(`SET local 1 PXAT ${clock.now() + HOUR_MS}`);
+    expect(await late.ask("TTL local")).toBeWithin(3_500, 3_601);
+    await late.stop(signal);
 
-      clock.setOffset(0);
-      await using node = await start(directory, [], { env });
-      await expectTimes(node, atMs, 10);
-      expect(await node.ask("TTL new")).toBeWithin(3_500, 3_601);
-      clock.setOffset(25 * HOUR_MS);
-      expect(await node.ask("EXISTS key new")).toBe(0);
-    },
-  );
+    clock.setOffset(0);
+    await using node = await start(directory, [], { env });
+    await expectTimes(node, atMs as number, 10);
+    expect(await node.ask("TTL token")).toBeWithin(3_500, 3_601);
+    expect(await node.ask("EXISTS local")).toBe(0);
+    clock.setOffset(25 * HOUR_MS);
+    expect(await node.ask("EXISTS key token")).toBe(0);
+  },
+);
 
+describe.if(isAvailable && LONG_SUITE)("release", () => {
   test(`${PREVIOUS} joins as the first peer, and then no step ends a TTL`, async () => {
     using clock = new MovableClock();
     const [address, peer] = [`${HOST}:${freePort()}`, `${HOST}:${freePort()}`];

@@ -24,7 +24,7 @@ const PATCHES: Readonly<Record<string, readonly [RegExp, string]>> = {
   "server/http/watch/watch.ts": [/`\{\$\{keyText\},/, `$&${FIELD_TEXT},`],
   // Digests and the fingerprints of requests are hashes of JSON, which must therefore not change.
   "core/entries/formats/value.ts": [/JSON\.stringify/g, "plainStringify"],
-  "core/entries/legacy/sealed-value.ts": [/JSON\.stringify/g, "plainStringify"],
+  "core/entries/indexes/digest.ts": [/JSON\.stringify/g, "plainStringify"],
   "server/http/request/preconditions.ts": [/JSON\.stringify/g, "plainStringify"],
 };
 

@@ -84,6 +84,8 @@ const OF_NODES_AND_WORKERS = [
   "image.unsaved",
   "image.loaded",
   "image.unused",
+  "storage.migrating",
+  "storage.migrated",
   "storage.verified",
   "storage.unverified",
   "memory.full",

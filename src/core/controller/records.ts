@@ -10,12 +10,9 @@ export type StoredCluster = Readonly<ReturnType<typeof fromRecords>>;
 
 export type Moved = "started" | "done";
 
-/**
- * The record that marks a directory as moved to etcd. Releases 0.1 and 0.2 would ignore it, so
- * `since` raises the file version, which makes them reject the file.
- */
+/** The record that marks a directory as moved to etcd. */
 export function movedRecord(value: Moved): RecordChange {
-  return { kind: "moved", id: "marker", value, since: 3 };
+  return { kind: "moved", id: "marker", value };
 }
 
 /**
@@ -46,8 +43,7 @@ export function fromRecords(records: Iterable<StoredRecord>) {
 }
 
 export function identityRecord(identity: ClusterIdentity): RecordChange {
-  const since = identity.hashTags ? { since: 2 } : {};
-  return { kind: "cluster", id: "identity", value: identity, ...since };
+  return { kind: "cluster", id: "identity", value: identity };
 }
 
 /** The record changes for these decisions, excluding their events. */

@@ -13,13 +13,11 @@ export interface LevelOptions {
 
 export class FeatureLevel {
   readonly max: number;
-  readonly stored: number;
   readonly #store: LevelOptions["store"];
   #known: number;
 
   constructor({ stored, max, store }: LevelOptions) {
     this.max = max;
-    this.stored = stored;
     this.#store = store;
     this.#known = Math.max(stored, FEATURE_LEVEL_MIN - 1);
   }

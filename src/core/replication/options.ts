@@ -45,11 +45,8 @@ export interface GroupSettings extends TombstoneSettings {
   readonly pendingBytes: number;
   /** Whether a node without peers answers reads while its disk fails; see leader/DESIGN.md. */
   readonly readsOnFailedDisk?: boolean;
-  /**
-   * Set if keys expire by the wall clock while the node has no peer. `savedOriginMs` is the Unix
-   * time at which the group clock read 0, as used by the node's last save or load.
-   */
-  readonly unixClock?: { readonly savedOriginMs: number | undefined } | undefined;
+  /** Whether keys expire by the wall clock while the node has no peer. */
+  readonly unixClock?: boolean;
   /** Overrides THRIFT_AFTER_TURNS for the simulator, whose bursts of load are short. */
   readonly thriftAfterTurns?: number;
   /** Overrides all sizes of a catch-up for the simulator, whose states are tiny. */

@@ -21,7 +21,7 @@ import { walOf } from "./database/wal.ts";
 import { DamagedRow, toOpeningError, toStorageError } from "./disk/disk-error.ts";
 import { FilesInUse } from "./disk/files-in-use.ts";
 import { removeTornMark } from "./disk/torn-mark.ts";
-import { CONTROLLER_SCHEMA, raise, versionOf } from "./formats/schema.ts";
+import { CONTROLLER_SCHEMA, setVersion, versionOf } from "./formats/schema.ts";
 import { setStrayFilesAside } from "./startup/stray-files.ts";
 
 const { recoveryAdvice: RECOVERY_ADVICE } = CONTROLLER_SCHEMA;
@@ -108,8 +108,9 @@ function write(database: Database, changes: readonly RecordChange[]): void {
     "REPLACE INTO records (kind, id, value, checksum) VALUES (?, ?, ?, ?)",
   );
   const remove = database.query("DELETE FROM records WHERE kind = ? AND id = ?");
-  for (const { kind, id, value, since = 0 } of changes) {
-    if (since > versionOf(database)) raise(database, CONTROLLER_SCHEMA, since);
+  // Earlier versions have the same table, so a file's version only says which releases may open it.
+  for (const { kind, id, value, since = CONTROLLER_SCHEMA.version } of changes) {
+    if (since > versionOf(database)) setVersion(database, since);
     if (value === undefined) {
       remove.run(kind, id);
     } else {

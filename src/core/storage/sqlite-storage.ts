@@ -18,7 +18,7 @@ import {
 } from "../contracts/interfaces/storage.ts";
 import type { Entry } from "../entries/formats/entry.ts";
 import { removeImage, replaceDatabase } from "./database/data-directory.ts";
-import { type DirectoryOptions, openDatabase } from "./database/database.ts";
+import { closeUnchanged, type DirectoryOptions, openDatabase } from "./database/database.ts";
 import { applyToTables, toLogged } from "./database/group-changes.ts";
 import { Reconnecting } from "./database/reconnecting.ts";
 import { Sides } from "./database/sides.ts";
@@ -31,9 +31,9 @@ import { DamagedRow, DiskFull, isDamage, toStorageError } from "./disk/disk-erro
 import { FilesInUse } from "./disk/files-in-use.ts";
 import { removeTornMark } from "./disk/torn-mark.ts";
 import { recordFromJson } from "./formats/record-json.ts";
-import { VERSION_FOR } from "./formats/schema.ts";
 import { spanBytesFor } from "./log/log-sizing.ts";
 import { LoggedCommits } from "./log/logged-commits.ts";
+import { Replay } from "./log/replay.ts";
 import { fitsInLog, lacksRoomToStage, withNeededRoom } from "./space/commit-room.ts";
 import {
   Compaction,
@@ -138,7 +138,6 @@ export class SqliteStorage implements DiskStorage {
     const { maxMemoryBytes, isSingle } = options;
     const { spanBytesMax = FLUSHES_DRIVE ? 0 : spanBytesFor(maxMemoryBytes, isSingle) } = options;
     this.#opened = opened;
-    removeImage(databasePath);
     const deferral: Deferral = {
       isOn: () => this.deferred?.isOn === true,
       syncEnded: (failure) => this.#syncEnded(failure),
@@ -150,6 +149,7 @@ export class SqliteStorage implements DiskStorage {
       this.#filesInUse.close();
       throw error;
     }
+    removeImage(databasePath);
     const { tables } = this.#connection.get();
     this.#logged = new LoggedCommits(tables, { databasePath, spanBytesMax, ...shared });
     this.deferred = spanBytesMax === 0 ? undefined : deferredSyncsOf(this.#logged);
@@ -164,8 +164,10 @@ export class SqliteStorage implements DiskStorage {
   }
 
   /** Replays the log that a crash has left. Must run to its end before any other call. */
-  replay(): Generator<undefined> {
-    return this.#logged.replay(this.#opened.options.isSingle === true);
+  *replay(): Generator<undefined> {
+    const replay = new Replay(this.#connected().tables, this.#opened.path);
+    yield* replay.reading(this.#opened.options.isSingle === true);
+    yield* replay.writing();
   }
 
   *load(): Generator<StoredGroup> {
@@ -189,14 +191,11 @@ export class SqliteStorage implements DiskStorage {
       this.#unreported = undefined;
       if (unreported) throw unreported;
       const connected = this.#writable();
-      const { tables, sides } = connected;
       for (const { group, adopt, forgotten } of changes) {
         const removed = adopt ? Number.POSITIVE_INFINITY : forgotten?.length;
         if (removed) this.#removed.set(group, removed + (this.#removed.get(group) ?? 0));
-        const version = VERSION_FOR.get(group) ?? 0;
-        if (tables.version < version) this.#logged.besideLog(() => tables.raise(version));
       }
-      const logged = toLogged(changes, sides);
+      const logged = toLogged(changes, connected.sides);
       const isUrgent = changes.some(({ urgent }) => urgent);
       if (logged === undefined && lacksRoomToStage(changes, this.space)) {
         throw nearlyFull(this.#opened.path);
@@ -276,10 +275,7 @@ export class SqliteStorage implements DiskStorage {
       if (freeBytes === 0 && isShortOfDisk(path, bytes)) throw nearlyFull(path);
       const side = connected.sides.knownCurrent(group);
       if (this.deferred?.isOn && side !== undefined) this.#writeUnsynced(connected, side, entries);
-      else
-        this.#logged.besideLog(() => applyToTables({ group, entries }, connected), {
-          writesRows: true,
-        });
+      else this.#logged.besideLog(() => applyToTables({ group, entries }, connected));
       emptyWalIfShort(connected.tables, path);
     } catch (error) {
       throw toStorageError(error, path);
@@ -492,9 +488,10 @@ function connect(
     const tables = new Tables(database, { ...shared, checkpointPages: options.checkpointPages });
     const sides = new Sides(database, tables, before?.sides);
     if (before) tables.transactions.takeOverFrom(before.transactions);
+    else sides.checkEntries();
     return { sides, tables, transactions: tables.transactions };
   } catch (error) {
-    database.close(true);
+    closeUnchanged(database);
     shared.filesInUse.release(walOf(path));
     throw error;
   }

@@ -1,24 +1,28 @@
-/** Locks a node's data directory, checks its database, and opens the storage. */
+/** Locks a node's data directory, checks and converts its database, and opens the storage. */
 
 import { runAtOnce } from "#base/scheduling/time-slice.ts";
 import { openDataDirectory } from "./database/data-directory.ts";
 import { toOpeningError } from "./disk/disk-error.ts";
+import { type MigrationOptions, migrating } from "./migrations/node-file.ts";
 import { type DiskStorage, type SqliteOptions, SqliteStorage } from "./sqlite-storage.ts";
 import { passesCheck } from "./startup/check-thread.ts";
 import { removeLeftovers } from "./startup/leftovers.ts";
 import { setStrayFilesAside } from "./startup/stray-files.ts";
+
+type Options = SqliteOptions & MigrationOptions;
 
 /**
  * Opens the directory's storage, or creates it if there is none. Throws a StorageError that says
  * what to do if the directory is locked, or if its file is damaged, foreign or too new. It never
  * replaces such a file with an empty one.
  */
-export function openSqliteStorage({ directory, nodeId, ...options }: SqliteOptions): DiskStorage {
+export function openSqliteStorage({ directory, nodeId, ...options }: Options): DiskStorage {
   const { lock, path } = openDataDirectory(directory, nodeId, { makeRoom: removeLeftovers });
   let storage: SqliteStorage | undefined;
   try {
     setStrayFilesAside(path, options);
-    storage = new SqliteStorage({ path, lock, options });
+    const checked = runAtOnce(migrating(path, options)) || options.checked === true;
+    storage = new SqliteStorage({ path, lock, options: { ...options, checked } });
     runAtOnce(storage.replay());
     return storage;
   } catch (error) {
@@ -34,13 +38,15 @@ export interface Opening {
   readonly signal: AbortSignal;
   /** Runs under the lock, before the database is opened. Resolves to true if it used an image. */
   loadImage?(): Promise<boolean>;
+  /** Runs the steps of a migration, each of which yields how many bytes it has read. */
+  migrate(steps: Iterable<number | undefined>): Promise<void>;
   /** Runs the steps that replay the log. If it rejects, the storage is closed. */
   replay(steps: Iterable<unknown>): Promise<void>;
 }
 
 /** Like `openSqliteStorage`, without blocking the event loop for long. */
 export async function openSqliteStorageInSteps(
-  { directory, nodeId, ...options }: SqliteOptions,
+  { directory, nodeId, ...options }: Options,
   opening: Opening,
 ): Promise<DiskStorage> {
   const { lock, path } = openDataDirectory(directory, nodeId, { makeRoom: removeLeftovers });
@@ -49,6 +55,7 @@ export async function openSqliteStorageInSteps(
     setStrayFilesAside(path, options);
     const hasImage = await opening.loadImage?.();
     const checked = hasImage || (await passesCheck(path, opening.signal));
+    await opening.migrate(migrating(path, { ...options, checked }));
     storage = new SqliteStorage({ path, lock, options: { ...options, checked } });
     await opening.replay(storage.replay());
     return storage;

@@ -4,7 +4,7 @@ import type { YoungGarbage } from "#base/memory/young-garbage.ts";
 import type { Interpreter } from "#core/engine/interpreter.ts";
 import type { AcceptLink } from "#core/links/network.ts";
 import type { Node } from "#core/replication/node/node.ts";
-import type { NodeSettings } from "#core/replication/options.ts";
+import type { OldClock } from "#core/storage/migrations/clock-origin.ts";
 import type { RedisParts } from "../redis/session/parts.ts";
 import type { Origin } from "../redis-files/records.ts";
 import type { NodeStorage } from "./load-storage.ts";
@@ -16,7 +16,7 @@ export interface Extension extends Pick<Interpreter, "wrote"> {
   readonly redis?: Pick<RedisParts, "persistence" | "flushedAll" | "configuration" | "syncs">;
   /** Describes the Redis or Valkey version that the RDB files must suit. */
   readonly origin?: () => Partial<Origin>;
-  readonly unixClock?: NodeSettings["unixClock"];
+  readonly unixClock?: OldClock;
   wrap?(storage: NodeStorage): NodeStorage;
   /**
    * Returns advice for the operator if there are Redis files that have not been loaded. Starting a

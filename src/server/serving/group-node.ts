@@ -35,7 +35,11 @@ export function serveGroupNode(
     extension,
     create: (parts) => {
       const overTls = configured.security.tls.TLS_CERT !== undefined;
-      const settings = { ...parts.settings, overTls, unixClock: extension?.unixClock };
+      const settings = {
+        ...parts.settings,
+        overTls,
+        unixClock: extension?.unixClock !== undefined,
+      };
       const node = new Node({ ...parts, settings });
       const { clock } = node;
       const forward = createForward(node, parts.network);

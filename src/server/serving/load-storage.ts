@@ -9,6 +9,7 @@ import type { Replica } from "#core/entries/replica.ts";
 import { LoadedEntries, loadInSteps } from "#core/replication/replica-contents.ts";
 import { snapshotsIn, storedBytes } from "#core/storage/database/data-directory.ts";
 import { createMemoryStorage } from "#core/storage/memory.ts";
+import type { MigrationOptions } from "#core/storage/migrations/node-file.ts";
 import { snapshotDirectory, snapshotPathOf } from "#core/storage/snapshots/snapshot-directory.ts";
 import { StorageWithFiles } from "#core/storage/snapshots/snapshot-files.ts";
 import { openSqliteStorage, openSqliteStorageInSteps } from "#core/storage/sqlite.ts";
@@ -29,6 +30,8 @@ const LARGE_BYTES = 4 * 1024 * 1024;
 const LOAD_SLICE_MS = 10;
 /** The garbage from reading one row, besides the two copies of its value. */
 const ROW_GARBAGE_BYTES = 400;
+/** The garbage of a migration, as a multiple of the size of the rows that it reads. */
+const MIGRATION_GARBAGE = 4;
 
 export interface LoadOptions {
   readonly directory: string | undefined;
@@ -36,6 +39,7 @@ export interface LoadOptions {
   readonly maxMemoryBytes: number;
   /** Whether the settings make this a node without peers. */
   readonly isSingle?: boolean;
+  readonly unixClock?: MigrationOptions["unixClock"];
   /** What the operator should do if files in use are removed or replaced. */
   adviceOnLoss(): string;
   readonly logger: Logger;
@@ -105,9 +109,9 @@ export async function loadStorage(options: LoadOptions): Promise<NodeStorage> {
         image.save(isIntact ? replicas : new Map());
       }),
   });
-  const { isSingle = false } = options;
+  const { isSingle = false, unixClock, garbage } = options;
   const onStrayFiles = isSingle ? logStrayFiles(logger) : undefined;
-  const opening = { directory, nodeId, maxMemoryBytes, isSingle, onStrayFiles };
+  const opening = { directory, nodeId, maxMemoryBytes, isSingle, onStrayFiles, unixClock, logger };
   // Open a small directory in one step, unless it has snapshot files. This shortcut does not read a
   // partition until that partition is opened, which is too late to reject a damaged file.
   if (bytes < LARGE_BYTES && !image.exists && snapshotsIn(directory).length === 0) {
@@ -132,6 +136,13 @@ export async function loadStorage(options: LoadOptions): Promise<NodeStorage> {
       await run(image.loading());
       report("checking the database");
       return image.replicas.size > 0;
+    },
+    async migrate(steps) {
+      for (const bytes of steps) {
+        report("converting the data of an earlier release");
+        garbage.made(MIGRATION_GARBAGE * (bytes ?? 0));
+        await run([bytes]);
+      }
     },
     replay(steps) {
       report("replaying the commit log");

@@ -52,10 +52,6 @@ export const LEVEL_GROUP = 2 ** 31 - 2;
 /** The number of the empty pseudo-group whose record stores the list of snapshot files. */
 export const FILES_GROUP = 2 ** 31 - 3;
 
-/**
- * Returns the change that stores this feature level. Committing it also migrates an older database
- * file, so a node whose stored level is too old commits it before anything else.
- */
 export function levelChange(featureLevel: number) {
   return { group: LEVEL_GROUP, record: { ...emptyRecord(""), featureLevel } } satisfies GroupChange;
 }

@@ -13,8 +13,8 @@ import { isMemberKey } from "../collections/member-entry.ts";
 import type { Entry } from "../formats/entry.ts";
 import { FRACTION_STEPS } from "../formats/epoch.ts";
 import { weightOf } from "../formats/packed-entry.ts";
+import { toJson } from "../formats/value.ts";
 import { isInternal, isLibraryKey } from "../keys/internal-keys.ts";
-import { sealedValueOf } from "../legacy/sealed-value.ts";
 import type { EntryStore } from "../store/entry-store.ts";
 
 const FIRST_FACTOR = 0x85ebca6b | 0;
@@ -67,6 +67,18 @@ class EntryHash {
   }
 }
 
+/**
+ * The text that stands for an entry's value, expiry time and client version. Digests are compared
+ * between releases, so neither the text nor the order of its fields may change.
+ */
+export function hashedValueOf({ value: stored, type, clientVersion, expiresAtMs }: Entry): string {
+  if (stored === undefined) return "";
+  const { value, raw } = toJson({ value: stored, type });
+  if (clientVersion === undefined && expiresAtMs === undefined && raw === undefined) return value;
+  const version = clientVersion && { epoch: clientVersion.epoch, sequence: clientVersion.sequence };
+  return `\u0001${JSON.stringify({ version, endsMs: expiresAtMs, raw })}\n${value}`;
+}
+
 export class Digest {
   #high = 0;
   #low = 0;
@@ -98,9 +110,7 @@ export class Digest {
     hash.takeNumber(entry.sequence);
     hash.takeText(entry.key);
     hash.take(SEPARATOR);
-    // Hash the value in the format of release 0.2, as every release does, so that digests agree
-    // across releases.
-    hash.takeText(sealedValueOf(entry) ?? "");
+    hash.takeText(hashedValueOf(entry));
     this.#high = (this.#high + times * mixBits(hash.high)) >>> 0;
     this.#low = (this.#low + times * mixBits(hash.low)) >>> 0;
     if (!isMemberKey(entry.key) && !isLibraryKey(entry.key)) this.#keys += times;

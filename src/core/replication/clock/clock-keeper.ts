@@ -16,7 +16,7 @@ import {
 } from "../../entries/group/group-metadata.ts";
 import type { ClockHost } from "./host.ts";
 import { later } from "./reports.ts";
-import { STEP_MS_MIN, UnixClock } from "./unix-clock.ts";
+import { hasOutrunReading, STEP_MS_MIN, UnixClock } from "./unix-clock.ts";
 
 /** `Date.now` rounds down, so a difference of two readings may be this much too large. */
 const RESOLUTION_MS = 1;
@@ -41,21 +41,19 @@ export class ClockKeeper {
    * time for which this node was down.
    */
   #restart: Restart | undefined;
-  /** False for a data directory of release 0.1 or 0.2, which has no stored clock readings. */
-  readonly #hasStoredReadings: boolean;
 
   /** The host's record and replica must already be loaded. */
   constructor(host: ClockHost) {
     this.#host = host;
-    const { builds, clock, unixClock } = host.options;
+    const { clock, unixClock } = host.options;
     const metadata = metadataOf(host.replica.get(METADATA_KEY));
-    this.#hasStoredReadings = builds.level.stored > 0;
     this.#stored = host.record.clock;
-    if (unixClock !== undefined && !this.#hasPeer && !this.#hasOutrunReading(metadata)) {
+    const hasOutrun = hasOutrunReading(metadata, this.#stored, clock.timeOfDayMs());
+    if (unixClock && !this.#hasPeer && !hasOutrun) {
       const stepped = () => void clock.after(0, () => this.#stepped());
       const hasTtls = host.replica.expiringKeys > 0 || host.replica.hasExpiringFields;
       const stored = this.#stored;
-      this.#unix = new UnixClock({ ...unixClock, clock, metadata, stored, hasTtls, stepped });
+      this.#unix = new UnixClock({ clock, metadata, stored, hasTtls, stepped });
       this.#loggedDowntimeMs = this.#unix.downtimeMs;
     } else if (!host.empty || host.rolledBack) {
       this.#restart = { metadataMs: metadata.clockMs };
@@ -113,19 +111,6 @@ export class ClockKeeper {
   get #hasPeer(): boolean {
     const { roster, follower } = this.#host;
     return roster.members.length > 1 || follower.leadership !== undefined;
-  }
-
-  /**
-   * Whether the group clock ran on while the stored reading was kept, and is still ahead of what
-   * that reading implies. The reading may be from a wall clock that was ahead. A Unix clock would
-   * take its origin from it, and so extend every TTL by that error.
-   */
-  #hasOutrunReading({ clockMs, originMs }: GroupMetadata): boolean {
-    const stored = this.#stored;
-    // A leader that keeps its reading stores no origin.
-    if (stored === undefined || originMs !== undefined) return false;
-    const elapsedMs = Math.max(0, this.#host.options.clock.timeOfDayMs() - stored.timeOfDayMs);
-    return clockMs - (stored.clockMs + elapsedMs) >= STEP_MS_MIN;
   }
 
   /**
@@ -195,8 +180,7 @@ export class ClockKeeper {
    * The result is 0 once a leader has confirmed the time, and infinite if this node cannot tell.
    */
   suspectedMs(): number {
-    const applies = this.restarted && this.#hasStoredReadings;
-    if (!applies || INJECTED_BUG === "downtime-shown") {
+    if (!this.restarted || INJECTED_BUG === "downtime-shown") {
       return 0;
     }
     const report = this.report();

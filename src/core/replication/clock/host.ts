@@ -9,7 +9,7 @@ interface OfEpoch {
 }
 
 export interface ClockHost {
-  readonly options: Pick<GroupOptions, "clock" | "logger" | "builds" | "unixClock">;
+  readonly options: Pick<GroupOptions, "clock" | "logger" | "unixClock">;
   readonly record: GroupRecord;
   readonly replica: Replica;
   readonly roster: { readonly members: readonly unknown[] };

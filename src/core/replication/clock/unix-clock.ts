@@ -13,15 +13,9 @@ import type { GroupMetadata } from "../../entries/group/group-metadata.ts";
 
 /**
  * The origin of a new data directory: the day before 1970, because stored times are unsigned. The
- * origin must not be 0. Release 0.9 takes 0 for "no origin", and then writes wrong times into its
- * backups.
+ * origin must not be 0, which stands for "no origin".
  */
-const NEW_ORIGIN_MS = -86_400_000;
-/**
- * A saved origin is kept if the measured origin differs from it by at most this much, as in release
- * 0.9.
- */
-const ORIGIN_SLACK_MS = 10;
+export const NEW_ORIGIN_MS = -86_400_000;
 /** The largest fraction that the monotonic clock may add to the wall clock's whole milliseconds. */
 const FRACTION_MS_MAX = 0.999;
 
@@ -32,8 +26,6 @@ interface UnixClockParts {
   readonly clock: Pick<Clock, "nowMs" | "timeOfDayMs">;
   readonly metadata: GroupMetadata;
   readonly stored: ClockReading | undefined;
-  /** The origin that the node's last save or load has used, if any. */
-  readonly savedOriginMs: number | undefined;
   /** Whether any key or field has a TTL. */
   readonly hasTtls: boolean;
   /** Called from within `read` when the wall clock has jumped by at least STEP_MS_MIN. */
@@ -91,17 +83,31 @@ export class UnixClock implements UnixClockView {
 }
 
 /**
+ * Whether the group clock ran on while the stored reading was kept, and is still ahead of what that
+ * reading implies. The reading may be from a wall clock that was ahead. A Unix clock would take its
+ * origin from it, and so extend every TTL by that error.
+ */
+export function hasOutrunReading(
+  { clockMs, originMs }: GroupMetadata,
+  stored: ClockReading | undefined,
+  timeOfDayMs: number,
+): boolean {
+  // A leader that keeps its reading stores no origin.
+  if (stored === undefined || originMs !== undefined) return false;
+  const elapsedMs = Math.max(0, timeOfDayMs - stored.timeOfDayMs);
+  return clockMs - (stored.clockMs + elapsedMs) >= STEP_MS_MIN;
+}
+
+/**
  * Returns the Unix time at which the group clock read 0. For an existing data directory, that is
  * the difference between the wall clock and the group clock in the stored reading.
  */
-function originOf({ clock, metadata, stored, savedOriginMs, hasTtls }: UnixClockParts): number {
+function originOf({ clock, metadata, stored, hasTtls }: UnixClockParts): number {
   if (metadata.clockMs === 0) return NEW_ORIGIN_MS;
-  // Releases 0.1 and 0.2 stored no reading, so their downtime is unknown.
+  // Without a reading, the downtime is unknown.
   const { timeOfDayMs, clockMs } = stored ?? { ...metadata, timeOfDayMs: clock.timeOfDayMs() };
   const originMs = Math.floor(timeOfDayMs - clockMs);
   // An origin in the future may come from a wall clock that was ahead, and would then extend every
   // TTL in every later save. Without TTLs, no stored time depends on that origin, so replace it.
-  if (!hasTtls && originMs >= clock.timeOfDayMs()) return NEW_ORIGIN_MS;
-  const shownMs = savedOriginMs ?? originMs;
-  return Math.abs(shownMs - originMs) <= ORIGIN_SLACK_MS ? shownMs : originMs;
+  return !hasTtls && originMs >= clock.timeOfDayMs() ? NEW_ORIGIN_MS : originMs;
 }

@@ -295,8 +295,8 @@ export class GroupLeader {
   }
 
   /**
-   * Stores the group clock if the wall clock has jumped. If a backward jump were not stored,
-   * release 0.9 would resume from this data with a group clock that is ahead of the wall clock.
+   * Stores the group clock if the wall clock has jumped. If a backward jump were not stored, a
+   * restart as a member would resume with a group clock that is ahead of the wall clock.
    */
   storeClockStep(): void {
     if (!this.#options.leaderClock.hasStepped) return;

@@ -1,15 +1,16 @@
 /**
- * The rows of a node's database from format version 4 on, which hold each entry's body (see
- * src/core/entries/formats/body.ts). The checksum covers side, epoch and sequence as three
+ * Encodes the rows of the table of entries. A row holds an entry's body (see
+ * src/core/entries/formats/body.ts). Its checksum covers side, epoch and sequence as three
  * little-endian doubles, the packed key, and the body.
  */
 import { crc32 } from "node:zlib";
 import { writeKey } from "#base/encoding/packed-keys.ts";
 import type { TextBytes } from "#base/encoding/utf8.ts";
 import { entryOfBody } from "../../entries/formats/body.ts";
+import type { Entry } from "../../entries/formats/entry.ts";
 import { bodyLengthMaxOf, writeBodyOf } from "../../entries/formats/packed-entry.ts";
 import type { Version } from "../../entries/formats/version.ts";
-import type { RowFormat } from "./entry-table.ts";
+import { DamagedRow } from "../disk/disk-error.ts";
 
 const KEY_START = 24;
 /** A reusable buffer for one row. Larger rows get a buffer of their own. */
@@ -17,30 +18,32 @@ const SHARED = Buffer.allocUnsafeSlow(256 * 1024) as TextBytes;
 /** Views of the start of SHARED, by length. Creating one costs more than a small row's checksum. */
 const PREFIXES = new Array<Uint8Array | undefined>(2_048);
 
-export const BODY_ROWS: RowFormat<Uint8Array> = {
-  table: "entries",
-  column: "body",
-  // Read side and key from the index, and the rest from the table. If the table's row has another
-  // side or key, the join finds nothing, and the checksum fails.
-  source: `(SELECT i.side, i.key, ifnull(r.body, x'') AS body, r.epoch, r.sequence, r.checksum
-    FROM entries i LEFT JOIN entries r NOT INDEXED
-    ON r.rowid = i.rowid AND +r.side = i.side AND +r.key = i.key)`,
-  encode(side, key, entry) {
-    const bytes = bufferFor(key, bodyLengthMaxOf(entry));
-    const bodyStart = writeHead(bytes, side, key, entry);
-    const bodyEnd = writeBodyOf(entry, bytes, bodyStart);
-    return { content: view(bytes, bodyStart, bodyEnd), checksum: checksumOf(bytes, bodyEnd) };
-  },
-  decode(side, { key, content: body, epoch, sequence, checksum }) {
-    const version = { epoch, sequence };
-    const bytes = bufferFor(key, body.length);
-    const bodyStart = writeHead(bytes, side, key, version);
-    const bodyEnd = bodyStart + body.length;
-    bytes.set(body, bodyStart);
-    if (checksumOf(bytes, bodyEnd) !== checksum) return undefined;
-    return entryOfBody({ bytes, bodyStart, bodyEnd }, key, version);
-  },
-};
+/** The columns of a row after its side and its key. */
+export interface Row extends Version {
+  readonly body: Uint8Array;
+  readonly checksum: number;
+}
+
+/** The returned body is valid until the next call. */
+export function encodeRow(side: number, key: string, entry: Entry): Pick<Row, "body" | "checksum"> {
+  const bytes = bufferFor(key, bodyLengthMaxOf(entry));
+  const bodyStart = writeHead(bytes, side, key, entry);
+  const bodyEnd = writeBodyOf(entry, bytes, bodyStart);
+  return { body: view(bytes, bodyStart, bodyEnd), checksum: checksumOf(bytes, bodyEnd) };
+}
+
+/** Throws DamagedRow if the row fails its checksum. */
+export function decodeRow(side: number, key: string, row: Row): Entry {
+  const { body, checksum } = row;
+  const bytes = bufferFor(key, body.length);
+  const bodyStart = writeHead(bytes, side, key, row);
+  const bodyEnd = bodyStart + body.length;
+  bytes.set(body, bodyStart);
+  if (checksumOf(bytes, bodyEnd) !== checksum) {
+    throw new DamagedRow(`the entry for the key ${JSON.stringify(key)}`);
+  }
+  return entryOfBody({ bytes, bodyStart, bodyEnd }, key, row);
+}
 
 /** Returns a buffer for everything that the checksum covers, so that one call computes it. */
 function bufferFor(key: string, bodyBytes: number): TextBytes {

@@ -26,7 +26,7 @@ import { StorageError } from "../../contracts/interfaces/storage.ts";
 import { type DirectoryLock, lockDirectory } from "../disk/directory-lock.ts";
 import { damageError, toOpeningError } from "../disk/disk-error.ts";
 import { checkAccess, withAdvice } from "../disk/refused-access.ts";
-import { migrate, NODE_SCHEMA, type Schema } from "../formats/schema.ts";
+import { createTables, NODE_SCHEMA, type Schema } from "../formats/schema.ts";
 import { removeWal } from "./wal.ts";
 
 export const SNAPSHOT_PREFIX = "kvnode.snapshot-";
@@ -149,7 +149,7 @@ function createDatabase(path: string, schema: Schema): void {
     removeUnfinished(path);
     const database = new Database(unfinished, { create: true, readwrite: true });
     try {
-      migrate(database, schema);
+      database.transaction(() => createTables(database, schema))();
     } finally {
       database.close(true);
     }

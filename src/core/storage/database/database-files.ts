@@ -8,7 +8,19 @@ import { NO_STAMP, type Stamp, stampInPage } from "../formats/stamp.ts";
 import { hasFrames, syncWal, walOf } from "./wal.ts";
 
 /** The file control that makes SQLite close its descriptor of the database. Bun lacks the name. */
-const SQLITE_FCNTL_NULL_IO = 43;
+export const SQLITE_FCNTL_NULL_IO = 43;
+
+/** Keeps SQLite from removing or truncating the WAL when the connection closes. */
+export function keepWal(connection: Database): void {
+  attempt(() => connection.run("PRAGMA journal_size_limit = -1"));
+  connection.fileControl(constants.SQLITE_FCNTL_PERSIST_WAL, 1);
+}
+
+/** Also keeps SQLite from copying the WAL into the database. The connection can only close. */
+export function abandon(connection: Database): void {
+  keepWal(connection);
+  connection.fileControl(SQLITE_FCNTL_NULL_IO, 0);
+}
 
 /** What the connection has written. */
 interface Writer {
@@ -66,18 +78,6 @@ export class DatabaseFiles {
   syncWal(): void {
     if (this.#wal.handle === undefined) syncWal(this.#connection.filename);
     else syncFile(this.#wal.handle);
-  }
-
-  /** Keeps SQLite from removing or truncating the WAL when the connection closes. */
-  keepWal(): void {
-    this.#connection.run("PRAGMA journal_size_limit = -1");
-    this.#connection.fileControl(constants.SQLITE_FCNTL_PERSIST_WAL, 1);
-  }
-
-  /** Also keeps SQLite from copying the WAL into the database. The connection can only close. */
-  abandon(): void {
-    attempt(() => this.keepWal());
-    this.#connection.fileControl(SQLITE_FCNTL_NULL_IO, 0);
   }
 
   /** Call it when the connection closes. A lost WAL stays watched, which rules out a reconnect. */

@@ -6,16 +6,10 @@ import { FLUSHES_DRIVE, syncDirectory } from "#base/files/drive.ts";
 import { named, wayBack } from "#base/text/terms.ts";
 import { StorageError } from "../../contracts/interfaces/storage.ts";
 import { damageError, oneLine, toOpeningError } from "../disk/disk-error.ts";
-import {
-  migrate,
-  NODE_SCHEMA,
-  readPragma,
-  SCHEMAS,
-  type Schema,
-  versionOf,
-} from "../formats/schema.ts";
+import { NODE_SCHEMA, readPragma, SCHEMAS, type Schema, versionOf } from "../formats/schema.ts";
+import { abandon } from "./database-files.ts";
 import { CHECKPOINT_PAGES } from "./transactions.ts";
-import { rewriteWal } from "./wal.ts";
+import { rewriteWal, walBytes } from "./wal.ts";
 
 /** A WAL that one large transaction has grown beyond this size is truncated to it. */
 const WAL_BYTES_MAX = 16 * 1024 * 1024;
@@ -28,6 +22,8 @@ export interface DatabaseOptions {
   readonly checkpointPages?: number;
   /** Whether this process has already checked the file. If so, the slow check is skipped. */
   readonly checked?: boolean;
+  /** A version that is accepted although it exceeds the schema's; see ../migrations. */
+  readonly unfinishedVersion?: number;
 }
 
 export interface DirectoryOptions extends DatabaseOptions {
@@ -44,7 +40,7 @@ export interface DirectoryOptions extends DatabaseOptions {
 }
 
 /**
- * Opens, checks and migrates the database, or throws a StorageError that says what to do. On
+ * Opens and checks the database, or throws a StorageError that says what to do. On
  * return, the database's contents are durable, even after an earlier failure.
  */
 export function openDatabase(path: string, options: DatabaseOptions = {}): Database {
@@ -57,6 +53,7 @@ export function openDatabase(path: string, options: DatabaseOptions = {}): Datab
     // needs no lock per transaction, and no other process can write to the file.
     database.run("PRAGMA locking_mode = EXCLUSIVE");
     checkOwner(database, path, schema);
+    if (versionOf(database) !== options.unfinishedVersion) checkVersion(database, path, schema);
     if (!checked) checkIntegrity(database, path, schema);
     database.run("PRAGMA journal_mode = WAL");
     // Sync every commit. Otherwise a power failure could lose the last ones.
@@ -67,14 +64,23 @@ export function openDatabase(path: string, options: DatabaseOptions = {}): Datab
     database.run(`PRAGMA wal_autocheckpoint = ${FLUSHES_DRIVE ? CHECKPOINT_PAGES : 0}`);
     database.run(`PRAGMA journal_size_limit = ${WAL_BYTES_MAX}`);
     if (pagesMax !== undefined) database.run(`PRAGMA max_page_count = ${pagesMax}`);
-    migrate(database, schema);
-    // Make the new WAL file durable. SQLite also tries this, but ignores a failure.
+    // A read creates the WAL file. Make it durable; SQLite also tries this, but ignores a failure.
+    versionOf(database);
     syncDirectory(dirname(path));
     return database;
   } catch (error) {
-    database?.close(true);
+    if (database !== undefined) closeUnchanged(database);
     throw toOpeningError(error, path, schema.recoveryAdvice);
   }
+}
+
+/**
+ * Closes a connection that has written nothing, and leaves the files as they are. SQLite would
+ * otherwise copy the WAL of a crash into the database.
+ */
+export function closeUnchanged(database: Database): void {
+  if (walBytes(database.filename) > 0) abandon(database);
+  database.close(true);
 }
 
 function checkOwner(database: Database, path: string, schema: Schema): void {
@@ -92,11 +98,14 @@ function checkOwner(database: Database, path: string, schema: Schema): void {
       advice: `move it away, or choose another ${named("DATA_DIR")}`,
     });
   }
+}
+
+function checkVersion(database: Database, path: string, { versionMax }: Schema): void {
   const version = versionOf(database);
-  if (version > schema.migrations.length) {
+  if (version > versionMax) {
     throw new StorageError(
       `${path} was written by a newer kvnode (its format is version ${version}, and this ` +
-        `kvnode supports up to ${schema.migrations.length}); use the newer kvnode. ` +
+        `kvnode supports up to ${versionMax}); use the newer kvnode. ` +
         `To go back, ${wayBack()}.`,
     );
   }

@@ -55,7 +55,6 @@ export class Sides {
     this.#tables = tables;
     this.#lastBefore = before ? before.#lastBefore : (this.#select.all().at(-1)?.side ?? 0);
     this.#cache = this.#read();
-    if (before === undefined) this.#checkEntries();
   }
 
   /** The group's current side, or undefined if it has none. */
@@ -123,6 +122,14 @@ export class Sides {
     dropped.shift();
   }
 
+  /** Detects entries on an unknown side, which would be lost silently. Runs one query per side. */
+  checkEntries(): void {
+    const known = new Set(this.#select.all().map(({ side }) => side));
+    for (const side of this.#tables.rows.sides()) {
+      if (!known.has(side)) throw new DamagedRow(`an entry on side ${side}`);
+    }
+  }
+
   /** Discards the cache. Call it after a rollback. */
   forget(): void {
     this.#cache = undefined;
@@ -147,14 +154,6 @@ export class Sides {
       }
     }
     return cache;
-  }
-
-  /** Detects entries on an unknown side, which would be lost silently. Runs one query per side. */
-  #checkEntries(): void {
-    const known = new Set(this.#select.all().map(({ side }) => side));
-    for (const side of this.#tables.rows.sides()) {
-      if (!known.has(side)) throw new DamagedRow(`an entry on side ${side}`);
-    }
   }
 
   #of(group: number): GroupSides {

@@ -11,10 +11,8 @@ import { crc32 } from "node:zlib";
 import type { Version } from "../../entries/formats/version.ts";
 import { DamagedRow } from "../disk/disk-error.ts";
 import type { LogStart } from "../formats/log-record.ts";
-import { BODY_VERSION, NODE_SCHEMA, raise, readPragma, versionOf } from "../formats/schema.ts";
-import { BODY_ROWS } from "./body-rows.ts";
-import { type EntryRows, EntryTable } from "./entry-table.ts";
-import { hasSealedRows, MixedRows, sealedRows } from "./sealed-rows.ts";
+import { readPragma } from "../formats/schema.ts";
+import { EntryTable } from "./entry-table.ts";
 import { type ConnectionOptions, type TransactionOptions, Transactions } from "./transactions.ts";
 
 type RecordColumns = [number, string, number];
@@ -24,21 +22,14 @@ type LogColumns = [number, number, number, number];
  * The statements that put and remove single entries. The bulk deletion of unused rows is not among
  * them.
  */
-export type RowStatements = Pick<EntryRows, "put" | "putUnlessNewer" | "remove">;
+export type RowStatements = Pick<EntryTable, "put" | "putUnlessNewer" | "remove">;
 
 /** Writes to the tables, and repeats the writes in a copy of them (see rewrite.ts). */
 export interface Mirror extends RowStatements {
   /** Whether another thread is syncing the copy. */
   readonly isSyncing: boolean;
-  /** Called after a rollback or a migration, which the copy can't follow. */
+  /** Called after a rollback, which the copy can't follow. */
   cancel(): void;
-}
-
-/** The entries of a database, in the format of its version. */
-export function rowsOf(database: Database): EntryRows {
-  if (versionOf(database) < BODY_VERSION) return sealedRows(database, "entries");
-  const rows = new EntryTable(database, BODY_ROWS);
-  return hasSealedRows(database) ? new MixedRows(database, rows) : rows;
 }
 
 export class Tables {
@@ -50,9 +41,7 @@ export class Tables {
   readonly #putLog: Statement<void, LogColumns>;
   readonly #removeLog: Statement<void, []>;
   readonly #log: Statement<unknown, []>;
-  // The version and the row format are read lazily, and reset whenever the schema may change.
-  #version: number | undefined;
-  #rows: EntryRows | undefined;
+  #rows: EntryTable | undefined;
   /** Set while compaction copies the database to a new file, which must get each write too. */
   mirror: Mirror | undefined;
 
@@ -77,24 +66,14 @@ export class Tables {
     try {
       this.transactions.run(work, options);
     } catch (error) {
-      this.#forgetSchema();
+      this.mirror?.cancel();
       throw error;
     }
   }
 
-  get version(): number {
-    this.#version ??= versionOf(this.#database);
-    return this.#version;
-  }
-
-  /** Migrates the file to that version within the current transaction. */
-  raise(version: number): void {
-    this.#forgetSchema();
-    raise(this.#database, NODE_SCHEMA, version);
-  }
-
-  get rows(): EntryRows {
-    this.#rows ??= rowsOf(this.#database);
+  /** Prepared at the first use, because a migration may have to create the table first. */
+  get rows(): EntryTable {
+    this.#rows ??= new EntryTable(this.#database);
     return this.#rows;
   }
 
@@ -103,11 +82,6 @@ export class Tables {
    */
   get writer(): RowStatements {
     return this.mirror ?? this.rows;
-  }
-
-  /** Whether the file has the current format, but rows in an earlier one. */
-  get hasSealedRows(): boolean {
-    return this.version >= BODY_VERSION && hasSealedRows(this.#database);
   }
 
   /** Searches in short steps for a row of this epoch with a higher sequence number. */
@@ -129,12 +103,6 @@ export class Tables {
     return this.#database.query(`SELECT * FROM ${table}`).values();
   }
 
-  #forgetSchema(): void {
-    this.#version = undefined;
-    this.#rows = undefined;
-    this.mirror?.cancel();
-  }
-
   putRecord(group: number, text: string): void {
     this.#putRecord.run(group, text, crc32(text, group));
   }
@@ -146,6 +114,10 @@ export class Tables {
       }
       yield { group, text };
     }
+  }
+
+  recordOf(group: number): string | undefined {
+    return this.records().find((record) => record.group === group)?.text;
   }
 
   /** Where the part of the log that is not checkpointed starts. Undefined if there is no log. */

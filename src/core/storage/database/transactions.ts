@@ -19,7 +19,7 @@ import { type Deferral, NO_DEFERRAL } from "../disk/deferral.ts";
 import { FilesInUse } from "../disk/files-in-use.ts";
 import { readPragma } from "../formats/schema.ts";
 import { type LogNeed, newRun, readStamp, type Stamp, writeStamp } from "../formats/stamp.ts";
-import { DatabaseFiles } from "./database-files.ts";
+import { abandon, DatabaseFiles, keepWal } from "./database-files.ts";
 import { cutWal, HEADER_BYTES, walOf } from "./wal.ts";
 
 /**
@@ -227,8 +227,8 @@ export class Transactions {
     const watched = this.#watched;
     watched.check();
     if (this.#files.wal !== undefined) this.#endBackgroundSyncs();
-    if (watched.loss || (this.failed && !watched.hasNamedWal)) watched.abandon();
-    else if (!watched.hasNamedWal) watched.keepWal();
+    if (watched.loss || (this.failed && !watched.hasNamedWal)) abandon(this.#database);
+    else if (!watched.hasNamedWal) keepWal(this.#database);
     else if (this.failed && this.#count !== undefined) {
       cutWal(this.#database.filename, this.#confirmed, this.#pageBytes);
     }
@@ -245,7 +245,7 @@ export class Transactions {
     attempt(() => this.settle());
     attempt(() => this.#setSyncLevel("FULL"));
     this.#paused = undefined;
-    if (this.failed || this.#syncLevel !== "FULL") this.#watched.keepWal();
+    if (this.failed || this.#syncLevel !== "FULL") keepWal(this.#database);
   }
 
   /** Throws FilesLost if the connection would write to files that are no longer its own. */

@@ -8,9 +8,7 @@
  * `unsynced` counts the records right before this one that were not known to be durable when it was
  * written. A count of zero is left out.
  *
- * An entry is its key, its body, its epoch and its sequence. Before format version 4, a *sealed*
- * value (the older text encoding) took the place of the body. Such records are still read; see
- * HAS_BODIES.
+ * An entry is its key, its body, its epoch and its sequence.
  */
 import { crc32 } from "node:zlib";
 import { ByteReader } from "#base/encoding/codec.ts";
@@ -19,8 +17,8 @@ import type { TextBytes } from "#base/encoding/utf8.ts";
 import { madeProgress } from "#base/work/progress.ts";
 import type { Entry } from "../../entries/formats/entry.ts";
 import { bodyLengthMaxOf, PackedEntry, writeBodyOf } from "../../entries/formats/packed-entry.ts";
-import { fromSealed } from "../../entries/legacy/sealed-value.ts";
 import { allocateAligned, BLOCK_BYTES } from "../disk/direct-file.ts";
+import { DamagedRow } from "../disk/disk-error.ts";
 
 /** What a commit changes in one group's live state. The fields apply in this order. */
 export interface LoggedChange {
@@ -51,10 +49,7 @@ export const PAGE_BYTES = 4_096;
 const HEADER_BYTES = 24;
 /** The length that encodes an absent string. */
 const NONE = 0xffffffff;
-/**
- * A flag that is added to a record's number of changes if its entries are binary bodies, and not
- * the text values of releases 0.1 and 0.2.
- */
+/** A flag in each record's number of changes. The records of earlier formats lack it. */
 const HAS_BODIES = 2 ** 31;
 const FIRST_BYTES = 64 * 1024;
 /** A buffer that a huge commit has grown beyond this size is released afterward. */
@@ -198,12 +193,18 @@ export interface LogRecord {
   readonly unsynced: number;
 }
 
-/** Decodes a record that `findLogRecord` has verified. */
-export function readRecord(bytes: Buffer, at: number): LogRecord {
+export type ReadEntry = (from: ByteReader) => Entry;
+
+/**
+ * Decodes a record that `findLogRecord` has verified. A migration passes `readOldEntry`, for the
+ * entries of a record in an earlier format.
+ */
+export function readRecord(bytes: Buffer, at: number, readOldEntry?: ReadEntry): LogRecord {
   const from = new ByteReader(bytes);
   from.skip(at + HEADER_BYTES);
   const count = from.uint32();
-  const read = count >= HAS_BODIES ? readEntry : readSealedEntry;
+  const read = count >= HAS_BODIES ? readEntry : readOldEntry;
+  if (read === undefined) throw new DamagedRow("the log");
   const changes = Array.from({ length: count % HAS_BODIES }, () => ({
     group: from.number(),
     side: from.number(),
@@ -224,12 +225,7 @@ function readEntry(from: ByteReader): Entry {
   return new PackedEntry(packed, from.number(), from.number());
 }
 
-function readSealedEntry(from: ByteReader): Entry {
-  const key = readText(from) ?? "";
-  return fromSealed({ key, value: readText(from), epoch: from.number(), sequence: from.number() });
-}
-
-function readText(from: ByteReader): string | undefined {
+export function readText(from: ByteReader): string | undefined {
   const length = from.uint32();
   if (length === NONE) return undefined;
   const start = from.skip(length);

@@ -1,7 +1,7 @@
 /**
  * The stamp is one row that ties a database to its WAL and its commit log; see DESIGN.md. SQLite
- * has no such tie, and applies any WAL that it finds. Earlier releases ignore the stamp's table, so
- * creating it needs no migration.
+ * has no such tie, and applies any WAL that it finds. A file has no stamp until its first
+ * transaction.
  */
 import type { Database } from "bun:sqlite";
 import { randomInt } from "node:crypto";

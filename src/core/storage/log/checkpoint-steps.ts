@@ -17,6 +17,8 @@ export interface CheckpointStep {
 
 /** The number of rows per step, which takes about 1 ms. */
 const STEP_KEYS = 192;
+/** The size of a background step, relative to one in a commit. */
+export const BACKGROUND_SCALE = 1 / 4;
 /** A step ends early once its entries have about this many bytes. */
 const STEP_BYTES = 128 * 1024;
 /**

@@ -7,7 +7,6 @@ import type { Tables } from "../database/tables.ts";
 import { damageError } from "../disk/disk-error.ts";
 import type { LoggedChange } from "../formats/log-record.ts";
 import { recordFromJson } from "../formats/record-json.ts";
-import { BODY_VERSION } from "../formats/schema.ts";
 
 /** The only group of a single node. */
 const GROUP = 0;
@@ -35,8 +34,8 @@ export class LaterRows {
    * overwrite such rows.
    */
   *checking(tables: Tables, path: string): Generator<undefined> {
-    const text = this.#record ?? tables.records().find(({ group }) => group === GROUP)?.text;
-    if (this.#last === undefined || text === undefined || tables.version < BODY_VERSION) return;
+    const text = this.#record ?? tables.recordOf(GROUP);
+    if (this.#last === undefined || text === undefined) return;
     const { side, version } = this.#last;
     const { led, promised } = recordFromJson(text);
     if (led !== version.epoch || promised !== led) return;

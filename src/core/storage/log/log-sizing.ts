@@ -8,6 +8,7 @@ import type { Tables } from "../database/tables.ts";
 import type { Transactions } from "../database/transactions.ts";
 import { walBytes } from "../database/wal.ts";
 import { freeBytesIn } from "../disk/volume.ts";
+import { BACKGROUND_SCALE } from "./checkpoint-steps.ts";
 
 /** A span (one file's part of the log) is half the size of the database, within these limits. */
 const SPAN_BYTES_MIN = 8 * 1024 * 1024;
@@ -43,6 +44,8 @@ interface LogUse {
   readonly recordBytes: number;
 }
 
+const NO_LOG: LogUse = { fileBytes: 0, loggedBytes: 0, recordBytes: 0 };
+
 export class LogSizing {
   /** The upper limit of `spanBytesMax` and `urgentBytesMax`. 0 disables the log. */
   readonly spanBytesLimit: number;
@@ -52,7 +55,7 @@ export class LogSizing {
   /** The disk space that is left for the log and the WAL, as of the last `measure`. */
   #diskBytes = Number.POSITIVE_INFINITY;
 
-  constructor(databasePath: string, spanBytesLimit: number) {
+  constructor(databasePath: string, spanBytesLimit = SPAN_BYTES_MAX) {
     this.spanBytesLimit = spanBytesLimit;
     this.#databasePath = databasePath;
   }
@@ -72,6 +75,11 @@ export class LogSizing {
     return DISK_SHARE.span * this.#diskBytes < Math.max(SPAN_BYTES_MIN, this.#usualSpanBytes);
   }
 
+  /** Shrinks checkpoint steps when disk space is short, as each row may add several WAL pages. */
+  get stepScale(): number {
+    return this.isDiskShort ? BACKGROUND_SCALE : 1;
+  }
+
   /**
    * Sets the span size for a database of this size. A larger span makes checkpoints cheaper,
    * because more rows share a page or are overwritten first. A smaller span makes crash recovery
@@ -83,7 +91,7 @@ export class LogSizing {
   }
 
   /** Reads the use of the disk, and fits the limits of the log and the WAL to the space left. */
-  measure(tables: Tables, { fileBytes, loggedBytes, recordBytes }: LogUse): DiskUse {
+  measure(tables: Tables, { fileBytes, loggedBytes, recordBytes } = NO_LOG): DiskUse {
     const { bytes, freeBytes: freePageBytes, transactions } = tables;
     const freeBytes = freeBytesIn(dirname(this.#databasePath));
     const logFileBytes = fileBytes + walBytes(this.#databasePath);

@@ -20,11 +20,9 @@ import type { Deferral } from "../disk/deferral.ts";
 import type { FilesInUse } from "../disk/files-in-use.ts";
 import type { LoggedChange } from "../formats/log-record.ts";
 import { CheckpointBacklog } from "./checkpoint-backlog.ts";
-import { checkpointSteps } from "./checkpoint-steps.ts";
-import { CommitLog, removeLog } from "./commit-log.ts";
-import { LaterRows } from "./later-rows.ts";
+import { BACKGROUND_SCALE, checkpointSteps } from "./checkpoint-steps.ts";
+import { CommitLog } from "./commit-log.ts";
 import { LogSizing } from "./log-sizing.ts";
-import { readLog } from "./read-log.ts";
 import { SpanCheckpoint } from "./span-checkpoint.ts";
 
 /**
@@ -38,8 +36,6 @@ const LEAD = 1 / 8;
  * checkpoints would cost too much.
  */
 const LEAD_MIN = 1 / 32;
-/** The size of a background step, relative to one in a commit. */
-const BACKGROUND_SCALE = 1 / 4;
 
 interface LogOptions {
   readonly databasePath: string;
@@ -74,52 +70,6 @@ export class LoggedCommits {
     this.#tables = tables;
     this.#databasePath = databasePath;
     this.#sizing = new LogSizing(databasePath, spanBytesMax);
-  }
-
-  /**
-   * Replays into the tables whatever a crash left in the log, in short steps. Like a checkpoint,
-   * the replay takes effect only once its final transaction is synced, so it may be interrupted
-   * anywhere.
-   *
-   * The log's last commit is written whole in that final transaction. If appending that commit had
-   * failed, its record might be readable without being on disk. A power failure would then lose the
-   * record, and a commit that was only partly in the tables could never be completed.
-   */
-  *replay(isSingle: boolean): Generator<undefined> {
-    const tables = this.#tables;
-    const start = tables.log;
-    if (start !== undefined) {
-      this.measure();
-      const found = new CheckpointBacklog();
-      const need = tables.transactions.stamp.log;
-      const laterRows = isSingle && need.salt === start.salt ? new LaterRows() : undefined;
-      let last: readonly LoggedChange[] = [];
-      for (const commit of readLog(this.#databasePath, start, need)) {
-        for (const change of last) found.add(change);
-        last = commit;
-        laterRows?.note(commit);
-        yield;
-      }
-      if (laterRows !== undefined) yield* laterRows.checking(tables, this.#databasePath);
-      for (const { side, keys } of checkpointSteps(found, () => this.#stepScale)) {
-        const some = () => found.write(tables.writer, side, keys);
-        if (keys.length > 0) tables.transaction(some, { synced: false });
-        yield;
-      }
-      const lastCommit = new CheckpointBacklog();
-      for (const change of last) lastCommit.add(change);
-      const rest = () => {
-        for (const [group, text] of found.records) tables.putRecord(group, text);
-        for (const { side, keys } of checkpointSteps(lastCommit)) {
-          lastCommit.write(tables.writer, side, keys);
-        }
-        for (const [group, text] of lastCommit.records) tables.putRecord(group, text);
-        tables.log = undefined;
-      };
-      tables.transaction(rest, { synced: true });
-      this.#assertTablesSynced();
-    }
-    removeLog(this.#databasePath);
   }
 
   /** Returns false if the commit must go to the tables, because the log is unusable. */
@@ -259,7 +209,7 @@ export class LoggedCommits {
    */
   afterSync(): void {
     while (this.#checkpointing?.isOverdue && !this.failed && !this.awaitsSync) {
-      this.#advance(this.#checkpointing, this.#stepScale, true);
+      this.#advance(this.#checkpointing, this.#sizing.stepScale, true);
     }
   }
 
@@ -296,13 +246,13 @@ export class LoggedCommits {
   }
 
   /**
-   * Runs `work` in a synced transaction, without checkpointing the log first. After a crash, the
+   * Writes rows in a synced transaction, without checkpointing the log first. After a crash, the
    * log is replayed on top of the changes of `work`, so the caller must ensure that this gives the
    * right state.
    */
-  besideLog(work: () => void, { writesRows = false } = {}): void {
-    if (writesRows) this.#log?.syncNow();
-    const needsLog = writesRows ? this.#log?.syncedEnd : undefined;
+  besideLog(work: () => void): void {
+    this.#log?.syncNow();
+    const needsLog = this.#log?.syncedEnd;
     const failed = this.#failed;
     this.#failed = true;
     this.#tables.transaction(work, { synced: true, isBackground: true, needsLog });
@@ -389,11 +339,6 @@ export class LoggedCommits {
     this.measure();
   }
 
-  /** Shrinks checkpoint steps when disk space is short, as each row may add several WAL pages. */
-  get #stepScale(): number {
-    return this.#sizing.isDiskShort ? BACKGROUND_SCALE : 1;
-  }
-
   /** Truncates a log or WAL that exceeds its share of the disk. No checkpoint may be running. */
   #trimIfShort(): void {
     if (!this.#sizing.isDiskShort) return;
@@ -411,7 +356,7 @@ export class LoggedCommits {
     const due = checkpointing.schedule(recordBytes);
     while (this.#checkpointing !== undefined && checkpointing.weightDone <= due) {
       if (this.awaitsSync && this.#deferral.isOn()) break;
-      this.#advance(checkpointing, this.#stepScale, false);
+      this.#advance(checkpointing, this.#sizing.stepScale, false);
       if (this.#sizing.isDiskShort) this.#tables.transactions.checkpointIfFull();
     }
     this.#tables.transactions.checkpointIfFull();
@@ -474,7 +419,7 @@ export class LoggedCommits {
   /** Yields functions that each write a few rows. Together they write each key once. */
   *#loggedRows(droppedSides: readonly number[]): Generator<() => void> {
     for (const backlog of this.#backlogs) {
-      const steps = checkpointSteps(backlog.without(droppedSides), () => this.#stepScale);
+      const steps = checkpointSteps(backlog.without(droppedSides), () => this.#sizing.stepScale);
       for (const { side, keys } of steps) {
         const isLast = backlog === this.#backlog;
         const due = isLast ? keys : keys.filter((key) => !this.#backlog.has(side, key));

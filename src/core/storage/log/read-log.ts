@@ -14,6 +14,7 @@ import {
   type LoggedChange,
   type LogRecord,
   type LogStart,
+  type ReadEntry,
   readRecord,
   recordLengthAt,
   resemblesRecord,
@@ -32,6 +33,7 @@ export function* readLog(
   databasePath: string,
   start: LogStart,
   need: LogNeed,
+  readOldEntry?: ReadEntry,
 ): Generator<LoggedChange[]> {
   const directory = dirname(databasePath);
   const paths = logPathsOf(databasePath);
@@ -58,18 +60,19 @@ export function* readLog(
     for (;;) {
       const found = findLogRecord(bytes, at, spanId);
       if (found === undefined) break;
+      const record = readRecord(bytes, at, readOldEntry);
       if (found.number === number) {
-        last = readRecord(bytes, at);
+        last = record;
         yield last.changes;
         number += 1;
       } else {
         firstAfterGap ??= found.number;
-        if (!mayOvertake(bytes, at, found.number - number)) throw gapBefore(firstAfterGap);
+        if (!mayOvertake(record, found.number - number)) throw gapBefore(firstAfterGap);
       }
       at = found.end;
     }
     usedParts.set(path, bytes.subarray(0, at));
-    if (changedWhileCopied(bytes, at, { ...spanId, number })) throw mismatch(path);
+    if (changedWhileCopied(bytes, at, { ...spanId, number }, readOldEntry)) throw mismatch(path);
     damagedMax += damagedRecordsMax(bytes, at, { ...spanId, number });
   }
   if (need.salt === start.salt && number < need.number) throw gapBefore(need.number);
@@ -78,8 +81,8 @@ export function* readLog(
 }
 
 /** Whether this record may be on disk without the one that is `distance` records before it. */
-function mayOvertake(bytes: Buffer, at: number, distance: number): boolean {
-  return distance > 0 && distance <= readRecord(bytes, at).unsynced;
+function mayOvertake({ unsynced }: LogRecord, distance: number): boolean {
+  return distance > 0 && distance <= unsynced;
 }
 
 /**
@@ -104,7 +107,7 @@ function damagedRecordsMax(bytes: Buffer, end: number, expected: LogStart): numb
   return end + recordLengthAt(bytes, end) > bytes.length ? 1 : Number.POSITIVE_INFINITY;
 }
 
-/** The path and the salt of each log file that begins with a record of release 0.9 or later. */
+/** The path and the salt of each log file whose log must be named in a stamp (FIRST_NUMBER). */
 export function* stampedSalts(databasePath: string): Generator<[string, number]> {
   for (const path of logPathsOf(databasePath).filter((file) => existsSync(file))) {
     const length = recordLengthAt(readPart(path, { length: BLOCK_BYTES }), 0);
@@ -131,14 +134,23 @@ function isNewer(bytes: Buffer, { salt, span }: SpanId): boolean {
  * later span, or a record of this span that follows a record of an earlier span. Throws DamagedRow
  * if any other record of this span shows that the missing record had been synced.
  */
-function changedWhileCopied(bytes: Buffer, end: number, { salt, span, number }: LogStart): boolean {
+function changedWhileCopied(
+  bytes: Buffer,
+  end: number,
+  { salt, span, number }: LogStart,
+  readOldEntry?: ReadEntry,
+): boolean {
   let hasEarlierSpan = false;
   for (let at = end; at < bytes.length; at += BLOCK_BYTES) {
     const found = spanIdAt(bytes, at);
     if (found?.salt !== salt || (hasEarlierSpan && found.span < span)) continue;
     const record = findLogRecord(bytes, at, found);
     if (record === undefined) continue;
-    if (found.span === span && mayOvertake(bytes, at, record.number - number)) continue;
+    if (
+      found.span === span &&
+      mayOvertake(readRecord(bytes, at, readOldEntry), record.number - number)
+    )
+      continue;
     if (found.span === span && !hasEarlierSpan) throw new DamagedRow("the log");
     if (found.span >= span) return true;
     hasEarlierSpan = true;

@@ -216,21 +216,31 @@ export class StorageWithFiles implements Storage, SnapshotFiles {
   }
 
   *#read(file: SnapshotFile): Generator<Entry> {
-    const { name, bytes, checksum: last } = file;
-    let checksum = 0;
-    for (let at = 0; at < bytes; ) {
-      const header = Buffer.from(this.directory.read(name, at, HEADER_BYTES));
-      const length = header.readUInt32LE(4);
-      if (at + paddedLength(length) > bytes) throw this.directory.damaged(name);
-      const block = this.directory.read(name, at + HEADER_BYTES, length);
-      checksum = crc32(block, checksum);
-      if (checksum !== header.readUInt32LE(0)) throw this.directory.damaged(name);
-      if (at + paddedLength(length) === bytes) this.#lastBlocks.set(file, at);
-      yield* entriesIn(block);
-      at += paddedLength(length);
-    }
-    if (checksum !== last) throw this.directory.damaged(name);
+    this.#lastBlocks.set(file, yield* readSnapshotFile(file, this.directory));
   }
+}
+
+/** Verifies and yields the entries of a file. Returns the position of its last block. */
+export function* readSnapshotFile(
+  file: SnapshotFile,
+  directory: Directory,
+): Generator<Entry, number> {
+  const { name, bytes, checksum: last } = file;
+  let checksum = 0;
+  let lastBlock = 0;
+  for (let at = 0; at < bytes; ) {
+    const header = Buffer.from(directory.read(name, at, HEADER_BYTES));
+    const length = header.readUInt32LE(4);
+    if (at + paddedLength(length) > bytes) throw directory.damaged(name);
+    const block = directory.read(name, at + HEADER_BYTES, length);
+    checksum = crc32(block, checksum);
+    if (checksum !== header.readUInt32LE(0)) throw directory.damaged(name);
+    yield* entriesIn(block);
+    lastBlock = at;
+    at += paddedLength(length);
+  }
+  if (checksum !== last) throw directory.damaged(name);
+  return lastBlock;
 }
 
 /**

@@ -114,7 +114,7 @@ export class Compaction {
         return Math.min(packedBytes, usedBytes);
       }
     }
-    return exceeds(usedBytes, OVERSIZED_BY_WASTE) || tables.hasSealedRows ? usedBytes : undefined;
+    return exceeds(usedBytes, OVERSIZED_BY_WASTE) ? usedBytes : undefined;
   }
 
   *#rewriteIfRoom(liveBytes: number | undefined): Compacting {
@@ -134,7 +134,7 @@ export class Compaction {
     return { type: "rewritten", beforeBytes, afterBytes };
   }
 
-  /** Returns false if a failed commit or a migration has canceled the rewrite. */
+  /** Returns false if a failed commit has canceled the rewrite. */
   *#rewrite(packedBytes: number): Generator<undefined, boolean> {
     const { path, connected, replaceFile, deferral } = this.#parts;
     const { tables, sides } = connected();

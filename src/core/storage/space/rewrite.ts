@@ -13,11 +13,11 @@ import type { Entry } from "../../entries/formats/entry.ts";
 import { entrySizeOf } from "../../entries/formats/packed-entry.ts";
 import { compareKeys } from "../../entries/keys/key-order.ts";
 import { removeUnfinished, unfinishedPathOf } from "../database/data-directory.ts";
-import { type EntryRows, ROW_BYTES } from "../database/entry-table.ts";
-import { type Mirror, rowsOf, type Tables } from "../database/tables.ts";
+import { EntryTable, ROW_BYTES } from "../database/entry-table.ts";
+import type { Mirror, Tables } from "../database/tables.ts";
 import { CachedFile } from "../disk/cached-file.ts";
 import type { Deferral } from "../disk/deferral.ts";
-import { NODE_SCHEMA, raise } from "../formats/schema.ts";
+import { createTables, NODE_SCHEMA } from "../formats/schema.ts";
 import { createStampTable, newRun, writeStamp } from "../formats/stamp.ts";
 
 /** How much one step copies, which takes a few tenths of a millisecond. */
@@ -38,7 +38,7 @@ export class Rewrite implements Mirror {
   /** Syncs the new file in place of SQLite, if syncs were deferred when the rewrite began. */
   #file: CachedFile | undefined;
   /** Undefined once the rewrite has ended. */
-  #target: { readonly database: Database; readonly rows: EntryRows } | undefined;
+  #target: { readonly database: Database; readonly rows: EntryTable } | undefined;
   /** The last row copied. Null stands for the start of the side. */
   #side = 0;
   #key: string | null = null;
@@ -59,12 +59,11 @@ export class Rewrite implements Mirror {
       database.run(`PRAGMA synchronous = ${deferral.isOn() ? "OFF" : "FULL"}`);
       if (deferral.isOn()) this.#file = new CachedFile(database.filename);
       database.run("BEGIN");
-      database.run(`PRAGMA application_id = ${NODE_SCHEMA.applicationId}`);
-      raise(database, NODE_SCHEMA, source.version);
+      createTables(database, NODE_SCHEMA);
       // Create the stamp's table first, near the start of the file. A tool that copies the file in
       // use then reads the stamp before any rows that change later.
       createStampTable(database);
-      this.#target = { database, rows: rowsOf(database) };
+      this.#target = { database, rows: new EntryTable(database) };
     } catch (error) {
       database.close(true);
       this.#file?.close();
@@ -164,7 +163,7 @@ export class Rewrite implements Mirror {
    * Repeats a write in the new file if its row has already been copied. A failure in the new file
    * must not fail the commit, so it is kept for `isActive` to report later.
    */
-  #repeat(side: number, key: string, write: (rows: EntryRows) => void): void {
+  #repeat(side: number, key: string, write: (rows: EntryTable) => void): void {
     const isPassed =
       side === this.#side
         ? this.#key !== null && compareKeys(key, this.#key) <= 0

@@ -43,7 +43,7 @@ function unnamedSnapshots(databasePath: string): string[] {
   const filesIn = (record: string | undefined) => (record && recordFromJson(record).files) || [];
   // A commit that adopts a snapshot bypasses the log, so the tables already name every file that
   // can be in use after a replay.
-  const named = filesIn(tables.records().find(({ group }) => group === FILES_GROUP)?.text);
+  const named = filesIn(tables.recordOf(FILES_GROUP));
   let latest = named;
   const need = tables.transactions.stamp.log;
   for (const changes of tables.log ? readLog(databasePath, tables.log, need) : []) {

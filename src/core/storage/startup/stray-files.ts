@@ -12,7 +12,7 @@ import { FLUSHES_DRIVE, syncDirectory } from "#base/files/drive.ts";
 import { QUORUM_KEY, quorumOf } from "../../entries/group/quorum-entry.ts";
 import { logPathsOf, readPart } from "../database/data-directory.ts";
 import type { DirectoryOptions } from "../database/database.ts";
-import { rowsOf } from "../database/tables.ts";
+import { EntryTable } from "../database/entry-table.ts";
 import { walOf } from "../database/wal.ts";
 import { scanWal, type WalScan } from "../database/wal-scan.ts";
 import { DamagedRow, damageError, RECOVERY_ADVICE } from "../disk/disk-error.ts";
@@ -21,6 +21,7 @@ import { recordFromJson } from "../formats/record-json.ts";
 import { readPragma } from "../formats/schema.ts";
 import { hasTable, NO_STAMP, readStamp, type Stamp, stampInPage } from "../formats/stamp.ts";
 import { stampedSalts } from "../log/read-log.ts";
+import { hasBodies } from "../migrations/sealed-rows.ts";
 
 /**
  * The files that a running node has beside its database. The WAL is moved last, so that after an
@@ -161,7 +162,7 @@ function hasPeers(database: Database): boolean {
   if (row === undefined) return false;
   const [record, side] = row;
   // The quorum entry has the lowest key.
-  const [first] = rowsOf(database).page(side, null, 1);
+  const [first] = hasBodies(database) ? new EntryTable(database).page(side, null, 1) : [];
   const membership = first?.key === QUORUM_KEY ? quorumOf(first, 0).membership : undefined;
   const group = membership ?? attempt(() => recordFromJson(record).identity);
   return group !== undefined && group.members.length > 1;

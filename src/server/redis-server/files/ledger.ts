@@ -14,28 +14,21 @@ import { MARKS, removeMarks } from "../../serving/marks.ts";
 import { disk, ignoreFullDisk, isDiskFull } from "./disk.ts";
 import { FORMATS, type Format, type Found } from "./found.ts";
 import { Marking } from "./marking.ts";
+import { fromOldLedger, type OldContents } from "./old-ledger.ts";
 
 const LEDGER_FILE = "kvnode.ledger";
 /** A disk writes this much either whole or not at all. */
 const SECTOR_BYTES = 512;
 
 export interface Contents {
-  /**
-   * The ledger's format. Only a single node writes version 2, so a group member can still be
-   * downgraded to release 0.8.
-   */
-  readonly version: 1 | 2;
+  readonly version: 2;
   readonly dialect: Dialect;
   /** An RDB version that the original Redis, the writer of the loaded files, can read. */
   readonly loadedVersion?: number | undefined;
-  /** The Unix time at which the group clock read 0. It keeps expiry times exact after a restart. */
+  /** Only from earlier releases: the Unix time at which the group clock read 0, for a migration. */
   readonly originMs?: number | undefined;
   /** The checksums of the files that kvnode has loaded or written. */
   readonly own: readonly string[];
-  /**
-   * Only in version 1: the checksum of an RDB file beside the append-only files that were loaded.
-   */
-  readonly preserved?: readonly string[] | undefined;
   /** The formats whose mark ("these files have every write") may be trusted. The default is all. */
   readonly complete?: readonly Format[];
   /**
@@ -60,8 +53,8 @@ export interface Contents {
 /** A save that may have begun to rename its temporary files, recorded for crash recovery. */
 interface Saving {
   readonly formats: readonly Format[];
-  /** The checksums that the save has added. Version 1 lacks them. */
-  readonly added?: readonly string[];
+  /** The checksums that the save has added. */
+  readonly added: readonly string[];
   /** The manifest, and the files that its old or new version lists, relative to `dir`. */
   readonly manifest: string;
   readonly paths: readonly string[];
@@ -102,10 +95,7 @@ export class Ledger {
   }
 
   owns(found: Found | undefined): boolean {
-    if (found === undefined) return false;
-    const { own, preserved = [] } = this.contents;
-    const isUnloadedRdb = found.format === "rdb" && !this.records("rdb");
-    return (isUnloadedRdb ? preserved : own).includes(found.checksum);
+    return found !== undefined && this.contents.own.includes(found.checksum);
   }
 
   records(format: Format): boolean {
@@ -295,10 +285,12 @@ async function overwrite(directory: string, contents: Contents, error: unknown):
 
 function read(path: string): Contents {
   const text = readFileSync(path, "utf8");
-  const contents: Contents | undefined = attempt(() => JSON.parse(text));
-  if (contents?.version === 1 || contents?.version === 2) {
-    const { own, preserved = [], complete = [] } = contents;
-    if ([own, preserved, complete].every(Array.isArray)) return contents;
+  const contents = attempt(() => {
+    const stored: Contents | OldContents = JSON.parse(text);
+    return stored.version === 1 ? fromOldLedger(stored) : stored;
+  });
+  if (contents?.version === 2 && [contents.own, contents.complete ?? []].every(Array.isArray)) {
+    return contents;
   }
   throw new UsageError(
     `${path} is damaged or from a newer kvnode; start that one, or remove the file, so that ` +

@@ -44,8 +44,7 @@ export async function save(parts: SaveParts): Promise<number> {
   const { files, ledger, clocks, formats, signal } = parts;
   signal.throwIfAborted();
   const { replica, watermarks } = parts.node.group;
-  const originMs = savedOriginOf(clocks);
-  using snapshot = new Snapshot(replica, originMs);
+  using snapshot = new Snapshot(replica, savedOriginOf(clocks));
   snapshot.holdReclaimingAbove(KEPT_SHARE.hurrying * parts.node.memory.limitBytes);
   // Label the save with its newest committed write. Uncommitted background writes, such as
   // expiries, are dropped at a stop. If the label included them, the next start would conclude that
@@ -89,7 +88,7 @@ export async function save(parts: SaveParts): Promise<number> {
     const saving = { formats, added, manifest: inside(manifest), paths: paths.map(inside) };
     const own = [...ledger.contents.own, ...added];
     const complete = FORMATS.filter((it) => formats.includes(it) || ledger.covers(it));
-    await ledger.update({ own, complete, saving, sequence, originMs });
+    await ledger.update({ own, complete, saving, sequence });
     await preserveForeign(parts);
     for (const path of targets.flatMap(pathsOf)) {
       if (path === manifest) await disk.sync(dirname(manifest));
@@ -131,7 +130,7 @@ export async function settle(files: FileSettings, ledger: Ledger): Promise<void>
     // if someone restores it. If they were removed or replaced, keep the checksums from before this
     // save, so that the next start notices the change.
     const stays = (checksum: string) =>
-      ledger.owns(found) ? checksum === found?.checksum : !saving.added?.includes(checksum);
+      ledger.owns(found) ? checksum === found?.checksum : !saving.added.includes(checksum);
     kept = kept.filter((checksum) => !checksum.startsWith(format) || stays(checksum));
   }
   await ledger.updateIfRoom({ own: kept, saving: undefined });

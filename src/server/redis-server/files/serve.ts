@@ -11,7 +11,7 @@ import { CommandError, EXIT, UsageError } from "#base/process/exit-code.ts";
 import { catchStopSignals } from "#base/process/stop-signals.ts";
 import type { UnixClockView } from "#core/contracts/interfaces/proposer.ts";
 import { type GroupChange, StorageError } from "#core/contracts/interfaces/storage.ts";
-import { type Clocks, savedOriginOf } from "#core/engine/wall-clock.ts";
+import type { Clocks } from "#core/engine/wall-clock.ts";
 import { loadAtOnce } from "#core/replication/replica-contents.ts";
 import { overdraftOf } from "#core/replication/resources/memory.ts";
 import type { DeferredSyncs } from "#core/storage/disk/deferral.ts";
@@ -215,7 +215,7 @@ class NodeWithFiles implements Extension {
         const isOwn = source !== undefined && survey.facts[source.format].state === "own";
         const loading = { ...shared, leader, staging: this.#staging, isOwn };
         const origin = source && (await load({ ...loading, found: source }));
-        ledger.contents = { ...ledger.contents, ...origin, originMs: savedOriginOf(leader) };
+        ledger.contents = { ...ledger.contents, ...origin };
         await completeLoad(start, logger);
       } else {
         await completeKeep(start, logger);

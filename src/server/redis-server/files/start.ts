@@ -55,10 +55,8 @@ export async function prepareStart(files: FileSettings, failure?: StorageError):
   if (decision.action === "refuse") throw refusalFor(decision.reason, survey);
   const appendOnly = join(directory, files.appendDirname);
   if (files.appendOnly && existsSync(appendOnly)) accessSync(appendOnly, constants.W_OK);
-  // Keep syncing each write if an earlier run did. That applies to release 0.8, which wrote ledger
-  // version 1. It also applies to a group member and to `kvnode serve`, which record no run ID.
-  const { version, run } = earlier.contents;
-  if (version === 1 || (decision.action === "keep" && run === undefined)) {
+  // Keep syncing each write after a group member or `kvnode serve`, which record no run ID.
+  if (decision.action === "keep" && earlier.contents.run === undefined) {
     earlier.contents = { ...earlier.contents, syncsEachWrite: true };
   }
   if (decision.action === "keep") {
@@ -183,15 +181,14 @@ async function syncAll(all: readonly Found[], { directory }: FileSettings): Prom
 function newRun({ files, facts }: Survey, own: readonly Found[], complete: readonly Format[]) {
   const { state } = facts.aof;
   return {
-    version: 2,
     run: randomBytes(8).toString("hex"),
     sequence: 0,
     own: own.map(({ checksum }) => checksum),
-    preserved: undefined,
     complete,
     ignoresAof: !files.appendOnly && (state === "foreign" || state === "ignored"),
     wasMember: false,
-  } as const;
+    originMs: undefined,
+  };
 }
 
 /** Undoes an incomplete load, or finishes a complete one. The node must not be loading. */

@@ -112,10 +112,11 @@ async function findBoth(files: FileSettings, ledger: Ledger): Promise<Survey["fo
 }
 
 function stateOf(format: Format, { files, ledger, found }: Parts): FileState {
-  const { version, wasMember, ignoresAof = true } = ledger.contents;
+  const { run, wasMember, ignoresAof = true } = ledger.contents;
   if (ledger.owns(found[format])) return "own";
   if (attempt(() => locate(files, format)) === undefined) {
-    return ledger.records(format) && version > 1 && !wasMember ? "removed" : "absent";
+    // Only a single node that has recorded its run treats a removal as a choice.
+    return ledger.records(format) && run !== undefined && !wasMember ? "removed" : "absent";
   }
   if (found[format] === undefined) return format === "aof" ? "ignored" : "absent";
   return format === "aof" && ignoresAof && !ledger.records("aof") ? "ignored" : "foreign";

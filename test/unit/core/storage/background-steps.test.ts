@@ -13,7 +13,7 @@ const newDirectory = temporaryDirectories(FAST_ROOT);
 let directory: string;
 let storage: DiskStorage;
 let model: StorageModel;
-let put: Mock<EntryTable<never>["put"]>;
+let put: Mock<EntryTable["put"]>;
 
 function rowsWrittenBy(work: () => void): number {
   put.mockClear();

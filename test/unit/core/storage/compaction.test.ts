@@ -55,18 +55,17 @@ function startRewrite(storage: DiskStorage, directory: string) {
   return pass;
 }
 
-test.each([2, 7])("a file of version %d shrinks, and keeps its version and mode", (version) => {
+test("a file shrinks, and keeps its version and mode", () => {
   const directory = newDirectory();
   const storage = open(directory);
   chmodSync(databaseIn(directory), 0o600);
-  if (version === 7) storage.commit([levelChange(4)]);
   fillAndDelete(storage);
   expect(compact(storage, bytesOf(SURVIVORS))?.type).toBe("rewritten");
   expect(storedBytes(directory)).toBeLessThan(MIB);
   expect(compact(storage, bytesOf(SURVIVORS))).toBeUndefined();
   storage.close();
   expect(keptIn(directory)[0]?.entries).toEqual(sorted(SURVIVORS));
-  expect(query(directory, "PRAGMA user_version")).toEqual([version]);
+  expect(query(directory, "PRAGMA user_version")).toEqual([9]);
   expect(statSync(databaseIn(directory)).mode & 0o777).toBe(0o600);
 });
 
@@ -90,17 +89,6 @@ test("a file that is large for its data is rewritten only once", () => {
   const results = [1, 2, 3].map(() => compact(storage, bytesOf(SURVIVORS))?.type);
   expect(results).toEqual(["rewritten", undefined, undefined]);
   storage.close();
-});
-
-test("the rows of an earlier release are converted without being written again", () => {
-  const directory = newDirectory();
-  const storage = open(directory);
-  storage.commit([changeOf(SURVIVORS)]);
-  storage.commit([levelChange(4), changeOf(SURVIVORS.slice(300, 500))]);
-  compact(storage);
-  storage.close();
-  expect(query(directory, "SELECT count(*) FROM sealed_entries")).toEqual([0]);
-  expect(keptIn(directory)[0]?.entries).toEqual(sorted(SURVIVORS));
 });
 
 test("the state that a snapshot replaced leaves the disk without another commit", () => {

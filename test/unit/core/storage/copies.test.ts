@@ -126,7 +126,7 @@ describe("an archive of a stopped node", () => {
     const files = { ...run(archive, 10).killed[9], ...archive };
     const directory = unpack(files);
     expect(refusalOf(() => keptIn(directory))).toContain("restored over the files of another run");
-    const opening = { signal: new AbortController().signal, async replay() {} };
+    const opening = { signal: new AbortController().signal, async migrate() {}, async replay() {} };
     const inSteps = openSqliteStorageInSteps({ directory, nodeId: "node" }, opening);
     await expect(inSteps).rejects.toMatchObject({ damage: "mismatch" });
     storedMembers(directory);

@@ -226,7 +226,7 @@ describe("in a file with a size limit", () => {
     commit(...first);
     expect(refusalOf(() => commit(...second))).toContain("is full");
     expect(keptBy(storage.load())).toEqual(model.kept());
-    const third = [changeOf(entriesOf("third", 620), 1_000)];
+    const third = [changeOf(entriesOf("third", 480), 1_000)];
     refusalOf(() => commit(...third));
     commit(...gone);
     commit(...third);

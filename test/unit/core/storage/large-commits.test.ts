@@ -15,7 +15,7 @@ const newDirectory = temporaryDirectories(FAST_ROOT);
 let directory: string;
 let storage: DiskStorage;
 let model: StorageModel;
-let put: Mock<EntryTable<never>["put"]>;
+let put: Mock<EntryTable["put"]>;
 let commits = 0;
 
 /** Commits this many new keys, and returns how many rows that wrote to the tables. */

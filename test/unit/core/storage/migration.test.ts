@@ -1,166 +1,171 @@
-import { expect, test } from "bun:test";
-import { statSync } from "node:fs";
-import { createTextBytes } from "#base/encoding/utf8.ts";
-import { type GroupChange, levelChange } from "#core/contracts/interfaces/storage.ts";
-import { writeBody } from "#core/entries/formats/body.ts";
-import type { Entry } from "#core/entries/formats/entry.ts";
-import { PackedEntry } from "#core/entries/formats/packed-entry.ts";
-import { openDatabase } from "#core/storage/database/database.ts";
-import { Tables } from "#core/storage/database/tables.ts";
-import { NO_DEFERRAL } from "#core/storage/disk/deferral.ts";
-import { CommitLog } from "#core/storage/log/commit-log.ts";
-import { openSqliteStorage } from "#core/storage/sqlite.ts";
+/** A start converts a directory of any earlier format, or leaves it as it was. */
+import { describe, expect, test } from "bun:test";
+import { readFileSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import type { GroupChange } from "#core/contracts/interfaces/storage.ts";
+import { METADATA_KEY, metadataToValue } from "#core/entries/group/group-metadata.ts";
+import { QUORUM_KEY, quorumToValue, stableQuorum } from "#core/entries/group/quorum-entry.ts";
+import { NEW_ORIGIN_MS } from "#core/replication/clock/unix-clock.ts";
+import type { MigrationOptions } from "#core/storage/migrations/node-file.ts";
+import { openSqliteStorageInSteps } from "#core/storage/sqlite.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../../support/runner/temporary-directory.ts";
-import { compact, copyTo, databaseIn, hasLog, keptIn, open, query, walIn } from "./node-files.ts";
-import { changeOf, entriesOf, StorageModel } from "./storage-model.ts";
+import { FULL_SUITE } from "../../../support/runner/tier.ts";
+import {
+  at,
+  built,
+  copyOf,
+  expectWhole,
+  filesIn,
+  formatOf,
+  NEW_FORMAT,
+  OLD,
+  type Old,
+  ORIGIN_MS,
+  recordAt,
+  SHIFT_MS,
+  singleChange,
+  start,
+  timedAt,
+  UNIX,
+} from "./migration-cases.ts";
+import { databaseIn, hasLog, open, query, refusalOf } from "./node-files.ts";
+import { createOldFile, runOldNode } from "./old-directories.ts";
+import { SnapshotNode } from "./snapshot-node.ts";
 
 const newDirectory = temporaryDirectories(FAST_ROOT);
-
-const killed = (directory: string) => copyTo(newDirectory(), directory);
-const at = (sequence: number) => ({ epoch: 2, sequence });
-
-/** Kinds of entries that both formats return unchanged. */
-function kindsOf(prefix: string): Entry[] {
-  const clientVersion = { epoch: 1.5, sequence: 3 };
-  return [
-    { key: `${prefix}json`, value: '"é𝄞"', ...at(1) },
-    { key: `${prefix}tombstone`, value: undefined, ...at(2) },
-    { key: `${prefix}bytes`, value: "\u0000\u00ff", type: "bytes", ...at(3) },
-    { key: `${prefix}renewed`, value: "1", expiresAtMs: 1234.5, clientVersion, ...at(4) },
-    { key: `${prefix}large`, value: JSON.stringify("é".repeat(200_000)), ...at(5) },
-  ];
-}
-
-/** An entry as a follower receives it. */
-function packed(entry: Entry): Entry {
-  const bytes = createTextBytes(500_000);
-  const keyLength = bytes.write(entry.key, 7);
-  const bodyStart = 7 + keyLength + 3;
-  const bodyEnd = writeBody(entry, bytes, bodyStart);
-  const where = { bytes, keyStart: 7, keyLength, bodyStart, bodyEnd };
-  return new PackedEntry(where, entry.epoch, entry.sequence);
-}
-
-test.each([
-  ["decoded", (entry: Entry) => entry],
-  ["packed", packed],
-])("%s entries survive kill -9 before, at and after the marker", (_how, convert) => {
+test("a new directory has today's format before its first commit", () => {
   const directory = newDirectory();
-  const storage = open(directory);
-  const model = new StorageModel();
-  const text: Entry = { key: "text", value: "Ã©", type: "string", ...at(9) };
-  const steps: (readonly [GroupChange[], number])[] = [
-    [[changeOf(kindsOf("table-"))], 2],
-    [[changeOf(kindsOf("log-"))], 2],
-    [[changeOf(kindsOf("with-")), levelChange(4)], 7],
-    [[{ ...changeOf([...kindsOf("new-"), text]), forgotten: ["table-json", "log-bytes"] }], 7],
-    [[changeOf(entriesOf("table-tombstone", 1, 3))], 7],
-  ];
-  for (const [changes, version] of steps) {
-    storage.commit(changes.map((one) => ({ ...one, entries: one.entries?.map(convert) ?? [] })));
-    model.commit(changes);
-    expect(query(killed(directory), "PRAGMA user_version")).toEqual([version]);
-    expect(keptIn(killed(directory))).toEqual(model.kept());
+  open(directory).close();
+  expect(formatOf(directory)).toEqual(NEW_FORMAT);
+});
+
+describe.if(hasLog()).each(Object.entries(OLD))("%s", (_name, old) => {
+  test("is converted once, and the log says so", () => {
+    const directory = built(newDirectory(), old);
+    const events: string[] = [];
+    const options = { ...old.options, logger: { info: (event: string) => events.push(event) } };
+    for (let run = 0; run < 2; run++) start(directory, options);
+    expect(events).toEqual(["storage.migrating", "storage.migrated"]);
+    expectWhole(directory, old);
+  });
+
+  test.if(FULL_SUITE)("is whole after a stop or a kill at each step", async () => {
+    const original = built(newDirectory(), old);
+    for (let last = 0, isDone = false; !isDone; last++) {
+      const [directory, killed] = [copyOf(original, newDirectory()), newDirectory()];
+      const migrate = async (steps: Iterable<unknown>) => {
+        let count = 0;
+        for (const _ of steps) {
+          if (count++ < last) continue;
+          copyOf(directory, killed);
+          throw new Error("stopped");
+        }
+        isDone = true;
+        throw new Error("stopped");
+      };
+      const opening = { signal: new AbortController().signal, migrate, replay: migrate };
+      const options = { directory, nodeId: "node", ...old.options };
+      await expect(openSqliteStorageInSteps(options, opening)).rejects.toThrow("stopped");
+      const [version] = formatOf(directory) as [number];
+      if (version <= 8) {
+        const times = "SELECT count(*) FROM groups WHERE record ->> '$.clock.clockMs' > 500";
+        expect(query(directory, times)).toEqual([0]);
+      }
+      // Any kind of node completes a shift that has begun.
+      const completing = version > 8 ? { ...old, options: {} } : old;
+      expectWhole(directory, completing);
+      if (!isDone) expectWhole(killed, completing);
+    }
+  });
+});
+
+test("the rows of release 1.0.0-rc.2 stay in place, even those of its redis-server", () => {
+  const directory = built(newDirectory(), { build: (it) => createOldFile(it, 8, []) });
+  const change = { group: 0, entries: timedAt(SHIFT_MS), record: recordAt(SHIFT_MS) };
+  runOldNode(directory, [[change]], "stop");
+  const before = readFileSync(databaseIn(directory));
+  start(directory, UNIX);
+  const after = readFileSync(databaseIn(directory));
+  const pages = Array.from({ length: before.length / 4_096 }, (_, page) => page * 4_096);
+  const changed = pages.filter((from) =>
+    after.compare(before, from, from + 4_096, from, from + 4_096),
+  );
+  expect([pages.length > 30, changed.length < 5]).toEqual([true, true]);
+});
+
+describe("the old clock", () => {
+  function clockAfter(changes: GroupChange[], options: MigrationOptions = UNIX) {
+    const directory = built(newDirectory(), { build: (it) => createOldFile(it, 7, []) });
+    runOldNode(directory, [[singleChange(timedAt(0))], changes], "stop");
+    using node = new SnapshotNode(directory, options);
+    const [{ entries } = { entries: [] }] = node.load();
+    return (entries.find(({ key }) => key === "session0")?.expiresAtMs ?? 0) - 9_000;
   }
-  storage.close();
-  expect(keptIn(directory)).toEqual(model.kept());
+
+  test("stays in a node that has or had a peer, or is no redis-server", () => {
+    const identity = { groupId: "group", members: ["http://a:1", "http://b:1"], firstQuorum: 1 };
+    expect(clockAfter([{ group: 0, record: { ...recordAt(0), identity } }])).toBe(0);
+    const members = [{ slot: 0, address: "http://a:1", name: "a", role: "voter" } as const];
+    const history = { formerAddresses: [], formerNames: ["b"], incarnationRecords: [] };
+    const membership = { revision: 2, members, nextSlot: 2, defaultQuorum: true, ...history };
+    const value = quorumToValue({ ...stableQuorum(0), membership });
+    expect(clockAfter([singleChange([{ key: QUORUM_KEY, value, ...at(1) }])])).toBe(0);
+    expect(clockAfter([], { isSingle: true })).toBe(0);
+  });
+
+  test("has the origin of the last save, if the reading is within 10 ms of it", () => {
+    const withSaved = (ms: number) =>
+      clockAfter([], { unixClock: { savedOriginMs: ORIGIN_MS + ms } });
+    expect([withSaved(10), withSaved(11)]).toEqual([SHIFT_MS + 10, SHIFT_MS]);
+  });
+
+  test.each([
+    ["there is no reading", undefined],
+    ["the reading is from a clock that was ahead", { epoch: 2, clockMs: 1, timeOfDayMs: 9e12 }],
+  ])("continues from the present if %s", (_what, clock) => {
+    const metadata = { key: METADATA_KEY, value: metadataToValue({ clockMs: 500 }), ...at(9) };
+    const beforeMs = Date.now();
+    const shiftMs = clockAfter([
+      { group: 0, entries: [metadata], record: { ...recordAt(0), clock } },
+    ]);
+    expect(NEW_ORIGIN_MS + shiftMs + 500).toBeWithin(beforeMs, Date.now() + 1);
+  });
 });
 
-/** The changes of a log record as releases 0.1 and 0.2 encode them: one plain value for group 0. */
-function sealedChanges(side: number, { key, value = "", epoch, sequence }: Entry): Buffer {
-  const counts = (...numbers: number[]) => Buffer.from(Uint32Array.from(numbers).buffer);
-  const doubles = (...numbers: number[]) => Buffer.from(Float64Array.from(numbers).buffer);
-  const text = (it: string) => Buffer.concat([counts(Buffer.byteLength(it)), Buffer.from(it)]);
-  const entry = [text(key), text(value), doubles(epoch, sequence)];
-  return Buffer.concat([counts(1), doubles(0, side), counts(0, 1), ...entry, counts(0xffffffff)]);
-}
+describe.if(hasLog())("a refused directory is left as it was", () => {
+  const edit = (sql: string) => (directory: string) => void query(directory, sql);
+  const flip = (name: string, position: number) => (directory: string) => {
+    const bytes = readFileSync(join(directory, name));
+    bytes.writeUInt8(bytes.readUInt8(position) ^ 1, position);
+    writeFileSync(join(directory, name), bytes);
+  };
+  const [SEALED_ONLY, SEALED_KILLED, , MIXED, WITH_FILE, SINGLE] = Object.values(OLD);
 
-test("the log that a crash of 0.1 or 0.2 left is replayed, and the file keeps its version", () => {
-  const directory = newDirectory();
-  const before = open(directory);
-  const [stored, logged] = entriesOf("k", 2) as [Entry, Entry];
-  before.commit([changeOf([stored])]);
-  before.close();
-  const [side] = query(directory, "SELECT side FROM sides") as [number];
-  const log = new CommitLog(databaseIn(directory), 7, NO_DEFERRAL);
-  {
-    using database = openDatabase(databaseIn(directory));
-    new Tables(database).log = { ...log.start, number: 1 };
-  }
-  const record = log.encode([]);
-  // Those releases number their records from 1.
-  record.writeDoubleLE(1, 16);
-  sealedChanges(side, logged).copy(record, 24);
-  log.reserve(record.length);
-  log.append(record);
-  log.close();
-  expect(keptIn(directory)[0]?.entries).toEqual([stored, logged]);
-  expect(query(directory, "PRAGMA user_version")).toEqual([2]);
-});
-
-test.if(hasLog())(
-  "the marker rewrites no row and checkpoints no span; rows move when they are written",
-  () => {
-    const directory = newDirectory();
-    const before = open(directory);
-    before.commit([changeOf(entriesOf("old", 5_000))]);
-    before.close();
-    const storage = open(directory);
-    storage.commit([changeOf(entriesOf("logged", 5_000))]);
-    storage.commit([levelChange(4)]);
-    expect(statSync(walIn(directory)).size).toBeLessThan(40_000);
-    storage.commit([changeOf(entriesOf("old", 10, 2))]);
-    storage.close();
-    expect(query(directory, "SELECT count(*) FROM sealed_entries")).toEqual([4_990]);
-    expect(query(directory, "SELECT count(*) FROM entries")).toEqual([5_010]);
-  },
-);
-
-test("a snapshot that is staged across the marker keeps the newest entry of each key", () => {
-  const directory = newDirectory();
-  const storage = open(directory);
-  const staged = (entries: Entry[]) => [{ ...changeOf([]), incoming: entries }];
-  const entry = (key: string, sequence: number) => ({ key, value: `${sequence}`, ...at(sequence) });
-  storage.commit([changeOf(entriesOf("dropped", 300))]);
-  storage.commit(staged([entry("a", 5), entry("b", 6)]));
-  storage.commit([levelChange(4), changeOf(entriesOf("dropped-too", 300))]);
-  storage.commit(staged([entry("a", 4), entry("b", 7)]));
-  storage.commit([{ ...changeOf([]), adopt: true }]);
-  compact(storage);
-  storage.close();
-  expect(keptIn(directory)[0]?.entries).toEqual([entry("a", 5), entry("b", 7)]);
-  expect(
-    query(directory, "SELECT key FROM sealed_entries UNION ALL SELECT key FROM entries"),
-  ).toEqual(["a", "b"]);
-});
-
-test("a migration that fills the disk leaves the old format in use", () => {
-  const directory = newDirectory();
-  const before = open(directory);
-  before.commit([changeOf(entriesOf("k", 5))]);
-  before.close();
-  const [pagesMax] = query(directory, "PRAGMA page_count") as [number];
-  const storage = openSqliteStorage({ directory, nodeId: "node", pagesMax });
-  expect(() => storage.commit([levelChange(4)])).toThrow("full");
-  storage.commit([changeOf(entriesOf("k", 6))]);
-  storage.close();
-  expect(query(directory, "PRAGMA user_version")).toEqual([2]);
-  expect(keptIn(directory).map(({ entries }) => entries)).toEqual([entriesOf("k", 6)]);
-});
-
-test.each([
-  ["a body", "UPDATE entries SET body = x'010032'"],
-  ["a key", "UPDATE entries SET key = 'other'"],
-  ["a version", "UPDATE entries SET sequence = 9"],
-  ["a side", "UPDATE entries SET side = 9"],
-  ["an old value", "UPDATE sealed_entries SET value = '2'"],
-  ["an old row's side", "UPDATE sealed_entries SET side = 9"],
-])("damage to %s in a migrated file is detected", (_what, sql) => {
-  const directory = newDirectory();
-  const storage = open(directory);
-  storage.commit([changeOf(entriesOf("old", 1))]);
-  storage.commit([levelChange(4), changeOf(entriesOf("new", 1))]);
-  storage.close();
-  query(directory, sql);
-  expect(() => keptIn(directory)).toThrow("failed verification");
+  test.each<[string, Old | undefined, (directory: string) => void, string]>([
+    [
+      "a sealed value",
+      SEALED_ONLY,
+      edit("UPDATE entries SET value = '2' WHERE key = 'k999'"),
+      "k999",
+    ],
+    ["a sealed row's side", MIXED, edit("UPDATE sealed_entries SET side = 9"), "on side 9"],
+    ["a body", SINGLE, edit("UPDATE entries SET body = x'010032' WHERE key = 'hash'"), "hash"],
+    ["a row's side", SINGLE, edit("UPDATE entries SET side = 9"), "on side 9"],
+    ["a record", SINGLE, edit("UPDATE groups SET checksum = 1"), "the record of group 0"],
+    ["an old log", SEALED_KILLED, flip("kvnode.log-0", 40), "the log failed"],
+    ["a missing log", MIXED, (it) => rmSync(join(it, "kvnode.log-1")), "is missing"],
+    ["a snapshot file", WITH_FILE, flip("kvnode.snapshot-1", 100), "kvnode.snapshot-1"],
+    ["a newer version", SINGLE, edit("PRAGMA user_version = 10"), "a newer kvnode"],
+  ])("with %s", async (_what, old, damage, sentence) => {
+    const directory = built(newDirectory(), old as Old);
+    damage(directory);
+    writeFileSync(join(directory, "kvnode.image"), "a cache");
+    const before = filesIn(directory);
+    expect(refusalOf(() => start(directory))).toContain(sentence);
+    const run = async (steps: Iterable<unknown>) => void Array.from(steps);
+    const opening = { signal: new AbortController().signal, migrate: run, replay: run };
+    const inSteps = openSqliteStorageInSteps({ directory, nodeId: "node" }, opening);
+    await expect(inSteps).rejects.toThrow(sentence);
+    expect(filesIn(directory)).toEqual(before);
+  });
 });

@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { emptyRecord, type GroupRecord } from "#core/contracts/protocol/group-record.ts";
 import { jointQuorum, quorumToValue, stableQuorum } from "#core/entries/group/quorum-entry.ts";
-import { sealedValueOf } from "#core/entries/legacy/sealed-value.ts";
+import { hashedValueOf } from "#core/entries/indexes/digest.ts";
 import { recordFromJson, recordToJson } from "#core/storage/formats/record-json.ts";
 
 /** A record with every field, as release 0.6 stores it. */
@@ -61,5 +61,5 @@ test("the quorum entry and a value's header keep their stored field names", () =
   const raised = jointQuorum(stableQuorum(1), 2);
   expect(quorumToValue(raised)).toBe('{"writes":2,"takeovers":1,"target":2}');
   const bytes = { key: "a", value: "1", type: "bytes", epoch: 1, sequence: 1 } as const;
-  expect(sealedValueOf({ ...bytes, expiresAtMs: 5 })).toBe('\u0001{"endsMs":5,"raw":true}\n"MQ=="');
+  expect(hashedValueOf({ ...bytes, expiresAtMs: 5 })).toBe('\u0001{"endsMs":5,"raw":true}\n"MQ=="');
 });

@@ -48,7 +48,7 @@ function after(work: (node: SnapshotNode, directory: string) => void, options = 
 
 const withTwoFiles = () => after((node) => node.commit(adoption(A), adoption(B, 1)));
 
-test("the format of node file 8 never changes", () => {
+test("the format of a snapshot file never changes", () => {
   const version = { epoch: 1.5, sequence: 2 ** 40 };
   const metadata = { expiresAtMs: 1_000, clientVersion: { epoch: 1, sequence: 2 } };
   const kept: Entry[] = [
@@ -78,7 +78,6 @@ test("the format of node file 8 never changes", () => {
     "SELECT record -> 'files' FROM groups WHERE group_id = 2147483645",
   );
   expect(named).toEqual(['[{"group":0,"name":"1","bytes":1024,"checksum":3749072317}]']);
-  expect(query(directory, "PRAGMA user_version")).toEqual([8]);
   expect(entriesAfterStart(directory)).toEqual(kept);
 });
 

@@ -1,5 +1,3 @@
-/** The data directories that a node accepts or refuses at startup, and its error messages. */
-import { Database } from "bun:sqlite";
 import { describe, expect, test } from "bun:test";
 import {
   copyFileSync,
@@ -13,13 +11,12 @@ import {
   writeFileSync,
 } from "node:fs";
 import { join, resolve } from "node:path";
-import { migrate, NODE_SCHEMA, readPragma } from "#core/storage/formats/schema.ts";
 import { openSqliteStorage } from "#core/storage/sqlite.ts";
 import { canMount, mountReadOnly } from "../../../support/faults/small-disk.ts";
 import { temporaryDirectories } from "../../../support/runner/temporary-directory.ts";
 import { waitUntil } from "../../../support/runner/wait-until.ts";
 import { databaseIn, keptIn, open, query, refusalOf, walIn } from "./node-files.ts";
-import { changeOf, entriesOf, keptBy } from "./storage-model.ts";
+import { changeOf, entriesOf } from "./storage-model.ts";
 
 const newDirectory = temporaryDirectories();
 
@@ -67,7 +64,7 @@ const REFUSED: readonly (readonly [string, (directory: string) => void, string])
   ],
   [
     "a manually edited value",
-    (directory) => query(directory, "UPDATE entries SET value = '1' WHERE key = 'key7'"),
+    (directory) => query(directory, "UPDATE entries SET body = x'010031' WHERE key = 'key7'"),
     'kvnode.db is damaged (the entry for the key "key7" failed verification)',
   ],
   [
@@ -92,7 +89,7 @@ const REFUSED: readonly (readonly [string, (directory: string) => void, string])
     "a file from a newer kvnode",
     (directory) => query(directory, "PRAGMA user_version = 99"),
     "was written by a newer kvnode (its format is version 99, " +
-      "and this kvnode supports up to 8); use",
+      "and this kvnode supports up to 9); use",
   ],
   [
     "a directory in place of the file",
@@ -274,45 +271,5 @@ describe("a directory belongs to one node", () => {
       await child.exited;
     }
     keptIn(directory);
-  });
-});
-
-describe("a file in an older format", () => {
-  const step = "ALTER TABLE groups ADD COLUMN colour TEXT";
-  const withSteps = (...steps: string[]) => ({
-    ...NODE_SCHEMA,
-    migrations: [...NODE_SCHEMA.migrations, ...steps],
-    atStart: NODE_SCHEMA.migrations.length + steps.length,
-  });
-
-  test("is migrated and keeps its contents", () => {
-    const directory = usedDirectory();
-    using database = new Database(databaseIn(directory));
-    migrate(database, withSteps(step));
-    expect(readPragma(database, "user_version")).toBe(String(NODE_SCHEMA.migrations.length + 1));
-    expect(database.query("SELECT count(colour) FROM groups").values()).toEqual([[0]]);
-    expect(database.query("SELECT count(*) FROM sealed_entries").values()).toEqual([[500]]);
-    migrate(database, withSteps(step));
-  });
-
-  test("from before the commit log is opened with all its contents", () => {
-    const directory = newDirectory();
-    const database = new Database(databaseIn(directory), { create: true });
-    migrate(database, { ...NODE_SCHEMA, atStart: 1 });
-    const tables = "INSERT INTO entries SELECT * FROM old.entries; INSERT INTO sides SELECT * FROM";
-    database.run(`ATTACH '${databaseIn(usedDirectory())}' AS old; ${tables} old.sides`);
-    database.run("INSERT INTO groups SELECT * FROM old.groups");
-    database.close();
-    const storage = open(directory);
-    storage.commit([changeOf(entriesOf("more", 5), 505)]);
-    expect(keptBy(storage.load())[0]?.entries).toHaveLength(505);
-    storage.close();
-  });
-
-  test("is unchanged if a migration step fails", () => {
-    using database = new Database(databaseIn(usedDirectory()));
-    expect(() => migrate(database, withSteps(step, "CREATE TABLE groups (x)"))).toThrow();
-    expect(readPragma(database, "user_version")).toBe("2");
-    expect(() => database.query("SELECT colour FROM groups")).toThrow("no such column");
   });
 });

@@ -4,7 +4,8 @@ import type { TextBytes } from "#base/encoding/utf8.ts";
 import { bodyLength, entryOfBody, isValidBody, writeBody } from "#core/entries/formats/body.ts";
 import { type Entry, toEntry, type Write } from "#core/entries/formats/entry.ts";
 import { bytesOf, toJson } from "#core/entries/formats/value.ts";
-import { fromSealed, type SealedEntry, sealedValueOf } from "#core/entries/legacy/sealed-value.ts";
+import { hashedValueOf } from "#core/entries/indexes/digest.ts";
+import { fromSealed, type SealedEntry } from "#core/storage/migrations/sealed-value.ts";
 import { arbitraryBody } from "../../../../support/data/arbitrary-writes.ts";
 import { forAll } from "../../../../support/runner/for-all.ts";
 import { cases } from "../../../../support/runner/tier.ts";
@@ -64,5 +65,10 @@ test("HTTP, Redis and digests see no change after a trip through the old format"
 
 function toSealed(entry: Entry): SealedEntry {
   const { key, epoch, sequence } = entry;
-  return { key, value: sealedValueOf(entry), epoch, sequence };
+  return {
+    key,
+    value: entry.value === undefined ? undefined : hashedValueOf(entry),
+    epoch,
+    sequence,
+  };
 }

@@ -12,7 +12,7 @@ const newStorages = keptStorages();
 const TICK_MS = 600;
 
 class Single extends RestartableGroup {
-  /** With `isOlder`, the directory starts out with the clock of release 0.9. */
+  /** With `isOlder`, the directory starts out with the group clock, as under `kvnode serve`. */
   static async start({ isOlder = false } = {}): Promise<Single> {
     const node = new Single(newStorages(), 0, 0);
     if (!isOlder) node.useUnixClock();
@@ -21,8 +21,8 @@ class Single extends RestartableGroup {
     return node;
   }
 
-  useUnixClock(savedOriginMs?: number): void {
-    Object.assign(this.leader.settings, { unixClock: { savedOriginMs } });
+  useUnixClock(): void {
+    Object.assign(this.leader.settings, { unixClock: true });
   }
 
   get leading(): GroupLeader {
@@ -140,12 +140,13 @@ describe("a step", () => {
   });
 });
 
-describe("an older directory", () => {
+describe("a directory that began with the group clock", () => {
   async function upgraded() {
     const node = await Single.start({ isOlder: true });
     await node.clock.advance(2_000);
-    const times = node.expiryTimes("long");
-    node.useUnixClock(clockOriginOf(node.leading.proposer));
+    // The stored reading is a lower bound on the group clock, by a millisecond.
+    const times = node.expiryTimes("long").map((ms) => ms + 1) as [number, number];
+    node.useUnixClock();
     return { node, times };
   }
 
@@ -182,7 +183,7 @@ describe("an older directory", () => {
     await node.step(YEAR_MS);
     await node.put("long", 0);
     await node.clock.advance(2_000);
-    node.useUnixClock(clockOriginOf(node.leading.proposer));
+    node.useUnixClock();
     await node.restart(0);
     await node.put("new", 20 * MINUTE_MS);
     const [shownMs] = node.expiryTimes("new");
@@ -196,7 +197,7 @@ describe("an older directory", () => {
 describe("from its first peer on", () => {
   async function withPeer(node: Single): Promise<Member> {
     const place = { nodeId: "peer", address: "http://peer", role: "follower" } as const;
-    const peer = new Member(node, { ...node.leader.settings, ...place, unixClock: undefined });
+    const peer = new Member(node, { ...node.leader.settings, ...place, unixClock: false });
     peer.start();
     await node.outcome(node.leader.service.members.add(place.address, { readOnly: false }));
     await node.untilHolds(() => node.leader.service.members.list().changing === null);

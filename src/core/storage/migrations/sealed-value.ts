@@ -4,12 +4,12 @@
  * raw bytes is *sealed*, which means that it has a header:
  *
  *   U+0001 · the header as JSON · a line feed · the value as JSON
- *
- * Converting an entry and converting it back changes nothing that a client can see.
  */
-import type { Entry } from "../formats/entry.ts";
-import { fromJson, toJson } from "../formats/value.ts";
-import type { Version } from "../formats/version.ts";
+import type { ByteReader } from "#base/encoding/codec.ts";
+import type { Entry } from "../../entries/formats/entry.ts";
+import { fromJson } from "../../entries/formats/value.ts";
+import type { Version } from "../../entries/formats/version.ts";
+import { readText } from "../formats/log-record.ts";
 
 const SEAL = "\u0001";
 
@@ -24,16 +24,10 @@ export interface SealedEntry extends Version {
   readonly value: string | undefined;
 }
 
-/** The entry's value in the old formats. */
-export function sealedValueOf(entry: Entry): string | undefined {
-  const { value: stored, type, clientVersion, expiresAtMs } = entry;
-  if (stored === undefined) return undefined;
-  const { value, raw } = toJson({ value: stored, type });
-  if (clientVersion === undefined && expiresAtMs === undefined && raw === undefined) return value;
-  const version = clientVersion && { epoch: clientVersion.epoch, sequence: clientVersion.sequence };
-  // The order of the fields matters, because digests cover this text.
-  const header: Header = { version, endsMs: expiresAtMs, raw };
-  return `${SEAL}${JSON.stringify(header)}\n${value}`;
+/** Reads an entry of a log record that has sealed values in place of bodies. */
+export function readSealedEntry(from: ByteReader): Entry {
+  const key = readText(from) ?? "";
+  return fromSealed({ key, value: readText(from), epoch: from.number(), sequence: from.number() });
 }
 
 /** Converts an entry from the old formats. Throws if its header is malformed. */

@@ -1,0 +1,135 @@
+/** Converts a node's database of an earlier format version to today's, in place; see DESIGN.md. */
+import { statSync } from "node:fs";
+import { dirname } from "node:path";
+import type { Logger } from "#base/logging/log.ts";
+import { roundBytes } from "#base/text/bytes.ts";
+import { ROW_SPACE, reserveFor } from "../../contracts/interfaces/disk-space.ts";
+import { FILES_GROUP } from "../../contracts/interfaces/storage.ts";
+import { readPart, removeImage, storedBytes } from "../database/data-directory.ts";
+import { closeUnchanged, type DatabaseOptions, openDatabase } from "../database/database.ts";
+import { Sides } from "../database/sides.ts";
+import { Tables } from "../database/tables.ts";
+import { DiskFull, toStorageError } from "../disk/disk-error.ts";
+import { recordFromJson } from "../formats/record-json.ts";
+import { NODE_SCHEMA, setVersion, versionOf } from "../formats/schema.ts";
+import { LogSizing } from "../log/log-sizing.ts";
+import { Replay } from "../log/replay.ts";
+import { snapshotDirectory } from "../snapshots/snapshot-directory.ts";
+import { readSnapshotFile } from "../snapshots/snapshot-files.ts";
+import {
+  beginShift,
+  measuringShift,
+  mergingSnapshot,
+  type OldClock,
+  shifting,
+} from "./clock-origin.ts";
+import { hasBodies, unsealing, verifyingSealedRows } from "./sealed-rows.ts";
+import { readSealedEntry } from "./sealed-value.ts";
+import { bytesOf, type OldFile, portionsOf, type Steps } from "./steps.ts";
+
+/**
+ * The version of a file in which only some times are shifted (clock-origin.ts). It is far above the
+ * real versions, so that every release that can't complete the shift refuses the file.
+ */
+export const SHIFTING_VERSION = 1_009;
+/** The place of `user_version` in the header of SQLite's file. */
+const VERSION_FIELD = { position: 60, length: 4 };
+
+export interface MigrationOptions extends DatabaseOptions {
+  readonly isSingle?: boolean;
+  /** Set if the node is a single `kvnode redis-server`, whose expiry times are Unix times. */
+  readonly unixClock?: OldClock | undefined;
+  readonly logger?: Pick<Logger, "info">;
+}
+
+/**
+ * Converts the database unless it has today's version. The directory must be locked, and have no
+ * stray files. Returns whether the file's integrity was checked.
+ */
+export function* migrating(path: string, options: MigrationOptions): Steps<boolean> {
+  const to = NODE_SCHEMA.version;
+  // A WAL may have a later version than the header, but none that needs a migration.
+  if (readPart(path, VERSION_FIELD).readUInt32BE() === to) return false;
+  const startedMs = performance.now();
+  const database = openDatabase(path, { ...options, unfinishedVersion: SHIFTING_VERSION });
+  let close = () => closeUnchanged(database);
+  let growthBytes = 0;
+  try {
+    const from = versionOf(database);
+    options.logger?.info("storage.migrating", { from, to });
+    const tables = new Tables(database, options);
+    const file = { database, tables, sides: new Sides(database, tables) };
+    const replay = new Replay(tables, path);
+    if (from < to) growthBytes = yield* verifying(file, replay, options);
+    close = () => tables.transactions.close();
+    removeImage(path);
+    // This fits the size of the WAL to the free space.
+    new LogSizing(path).measure(tables);
+    if (from < to) yield* converting(file, replay, options);
+    const finish = () => setVersion(database, to);
+    if (versionOf(database) === SHIFTING_VERSION) yield* shifting(file, finish);
+    // Put the version into the header, where it also holds for a copy without the WAL.
+    tables.transactions.emptyWal();
+    tables.transactions.endRun();
+    const elapsedMs = Math.round(performance.now() - startedMs);
+    options.logger?.info("storage.migrated", { from, to, elapsedMs });
+    return true;
+  } catch (error) {
+    throw toStorageError(error, path) instanceof DiskFull
+      ? noRoom(path, growthBytes, error)
+      : error;
+  } finally {
+    close();
+  }
+}
+
+/**
+ * Reads all data, so that a damaged directory is refused before it is changed. Returns how much the
+ * sealed rows may grow.
+ */
+function* verifying(
+  file: OldFile,
+  replay: Replay,
+  { isSingle = false }: MigrationOptions,
+): Steps<number> {
+  const { database, tables, sides } = file;
+  yield* replay.reading(isSingle && hasBodies(database), readSealedEntry);
+  const named = replay.recordOf(FILES_GROUP);
+  const directory = snapshotDirectory(dirname(database.filename));
+  for (const snapshot of (named && recordFromJson(named).files) || []) {
+    yield* portionsOf(readSnapshotFile(snapshot, directory)).map(bytesOf);
+  }
+  yield* tables.records().map(({ text }) => text.length);
+  if (hasBodies(database)) {
+    sides.checkEntries();
+    for (const side of sides.kept) yield* portionsOf(tables.rows.entries(side)).map(bytesOf);
+  }
+  return yield* verifyingSealedRows(file);
+}
+
+/** Until its last transaction, the file is a valid one of an earlier version. */
+function* converting(file: OldFile, replay: Replay, { unixClock }: MigrationOptions): Steps {
+  const { database, tables } = file;
+  yield* unsealing(file);
+  yield* replay.writing();
+  const shiftMs = unixClock === undefined ? 0 : yield* measuringShift(file, unixClock);
+  if (shiftMs > 0) yield* mergingSnapshot(file);
+  const leaveOldFormat = () => {
+    database.run("DROP TABLE sealed_entries");
+    if (shiftMs > 0) beginShift(database, shiftMs);
+    setVersion(database, shiftMs > 0 ? SHIFTING_VERSION : NODE_SCHEMA.version);
+  };
+  tables.transaction(leaveOldFormat, { synced: true });
+}
+
+function noRoom(path: string, growthBytes: number, cause: unknown): DiskFull {
+  const bytes = storedBytes(dirname(path));
+  // The log and the snapshot files may become rows.
+  const rowBytes = ROW_SPACE * (bytes - statSync(path).size);
+  const needed = roundBytes(growthBytes + rowBytes + reserveFor(bytes));
+  return new DiskFull(
+    `The disk that holds ${path} has no room to convert the data of an earlier release; ` +
+      `free ${needed} and start again, and the conversion continues without a loss.`,
+    { cause },
+  );
+}
