@@ -17,8 +17,8 @@ export interface StoredRecord {
 /** Replaces the record with this kind and ID. An undefined value deletes it. */
 export interface RecordChange extends StoredRecord {
   /**
-   * The version of the file format that this record needs. Controllers that support only older
-   * versions must reject the file.
+   * The version of the file that this record needs, if it is above that of a new file. Controllers
+   * that support only older versions then refuse the file.
    */
   readonly since?: number;
 }

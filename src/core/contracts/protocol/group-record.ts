@@ -116,13 +116,10 @@ export interface GroupRecord {
   readonly forcedEpoch: number;
   /**
    * The group clock and the wall clock at the time when the record was stored. Absent before the
-   * first TTL, and in records of releases 0.1 and 0.2.
+   * first TTL.
    */
   readonly clock?: ClockReading | undefined;
-  /**
-   * How much each member has confirmed. Undefined until this node has had a leader, and in records
-   * of releases 0.1 and 0.2.
-   */
+  /** How much each member has confirmed. Undefined until this node has had a leader. */
   readonly positions?: KnownPositions | undefined;
   /** The earlier epochs that the replica's state derives from, oldest first. */
   readonly history?: readonly EndedEpoch[] | undefined;

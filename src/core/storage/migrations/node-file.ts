@@ -35,6 +35,9 @@ export const SHIFTING_VERSION = 1_009;
 /** The place of `user_version` in the header of SQLite's file. */
 const VERSION_FIELD = { position: 60, length: 4 };
 
+/** The disk is too full for a migration. The message names the room that is enough. */
+export class NoRoomToMigrate extends DiskFull {}
+
 export interface MigrationOptions extends DatabaseOptions {
   readonly isSingle?: boolean;
   /** Set if the node is a single `kvnode redis-server`, whose expiry times are Unix times. */
@@ -127,7 +130,7 @@ function noRoom(path: string, growthBytes: number, cause: unknown): DiskFull {
   // The log and the snapshot files may become rows.
   const rowBytes = ROW_SPACE * (bytes - statSync(path).size);
   const needed = roundBytes(growthBytes + rowBytes + reserveFor(bytes));
-  return new DiskFull(
+  return new NoRoomToMigrate(
     `The disk that holds ${path} has no room to convert the data of an earlier release; ` +
       `free ${needed} and start again, and the conversion continues without a loss.`,
     { cause },

@@ -10,6 +10,7 @@ import { size } from "#base/text/words.ts";
 import { ROW_SPACE, reserveFor } from "#core/contracts/interfaces/disk-space.ts";
 import { logPathsOf } from "#core/storage/database/data-directory.ts";
 import { walBytes } from "#core/storage/database/wal.ts";
+import { NoRoomToMigrate } from "#core/storage/migrations/node-file.ts";
 import { sizeOf } from "./load-port.ts";
 
 /** The space for SQLite's WAL up to its checkpoint, a new commit log and the small files. */
@@ -23,6 +24,7 @@ const START_INODES = 24;
  */
 export function explainFullStart(error: unknown, directory: string): unknown {
   if (!(error instanceof CommandError) || error.cause instanceof SocketFileError) return error;
+  if (error.cause instanceof NoRoomToMigrate) return error;
   const code = rootCodeOf(error);
   // SQLite reports an exceeded quota as a write error, whose message already names both causes.
   const message = code === "SQLITE_IOERR_WRITE" ? error.message : sentenceFor(code, directory);

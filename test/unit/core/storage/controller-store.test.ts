@@ -2,6 +2,7 @@ import { describe, expect, test } from "bun:test";
 import { truncateSync } from "node:fs";
 import type { RecordChange, StoredRecord } from "#core/contracts/interfaces/controller-store.ts";
 import { StorageError } from "#core/contracts/interfaces/storage.ts";
+import { levelRecord } from "#core/controller/records.ts";
 import { openSqliteStorage } from "#core/storage/sqlite.ts";
 import { openControllerStore } from "#core/storage/sqlite-controller.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../../support/runner/temporary-directory.ts";
@@ -69,6 +70,21 @@ describe("the file", () => {
     store.close();
     expect(keptIn(directory)).toHaveLength(1);
   });
+});
+
+test("a file has the version of 1.0.0-rc.2 until feature level 8, and keeps its records", () => {
+  const directory = newDirectory();
+  const versionAfter = (...changes: RecordChange[]) => {
+    const store = open(directory);
+    store.commit(changes);
+    store.close();
+    return query(directory, "PRAGMA user_version")[0];
+  };
+  expect([versionAfter(), versionAfter(worker("w1", 0), levelRecord(7))]).toEqual([9, 9]);
+  query(directory, "PRAGMA user_version = 1");
+  expect(versionAfter(worker("w2", 1))).toBe(9);
+  expect([versionAfter(levelRecord(8)), versionAfter(worker("w3", 2))]).toEqual([10, 10]);
+  expect(keptIn(directory)).toHaveLength(4);
 });
 
 const RECOVERY_ADVICE = "restore the latest copy of its directory";
