@@ -9,7 +9,7 @@ const PORTION_BYTES = 16 * 1024;
 /**
  * Yields the complete lines, a few at a time. While a long line is arriving, it yields empty
  * arrays. Only a line feed ends a line. It throws for bytes that are not UTF-8, unless `isLenient`,
- * which suits a program's output: that replaces such bytes, and also yields an unfinished last line.
+ * which suits a program's output: it replaces such bytes, and yields an unfinished last line too.
  */
 export async function* linesOf(
   chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,

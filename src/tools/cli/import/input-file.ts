@@ -63,7 +63,7 @@ export interface FileEntry extends Omit<StoredEntry, "collection"> {
 
 /** Why a file cannot be imported, and where. */
 export class WrongFile extends Error {
-  /** An offset in the text. Lines are counted only for a message, which keeps the readers simple. */
+  /** An offset in the text. Lines are counted only for a message. */
   readonly at: number | undefined;
 
   constructor(problem: string, at?: number) {

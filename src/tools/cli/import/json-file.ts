@@ -99,8 +99,8 @@ export class JsonFile {
   }
 
   /**
-   * The parsed value, if it is small. Of a large one, only enough to recognize a document: the first
-   * element of an array, and the first members of an object, down to the fields of a record.
+   * The parsed value, if it is small. Of a large one, only enough to recognize a document: the
+   * first element of an array, and the first members of an object, down to the fields of a record.
    */
   outline(value: JsonValue, depth = 0): unknown {
     if (value.end - value.start <= SMALL_BYTES_MAX) return JSON.parse(this.text(value));
@@ -171,7 +171,7 @@ class Index {
     return child && this.#open.length === 0 ? { ...child, end: this.#range.end } : undefined;
   }
 
-  /** A short JSON text that leaves a parser in the state that this one had at the offset `start`. */
+  /** A short JSON text that leaves a parser in the state that this one had at `start`. */
   resumption(): { context: string; start: number } {
     const open = this.#open.map(({ isArray }) => (isArray ? "[" : '{"":')).join("");
     const start = this.#markEnd;

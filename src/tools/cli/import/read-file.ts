@@ -18,8 +18,8 @@ export interface CheckedFile extends InputFile {
 }
 
 /**
- * Throws CommandError if any part of the file cannot be imported as it is. The result is valid until
- * `cleanup` is disposed.
+ * Throws CommandError if any part of the file cannot be imported as it is. The result is valid
+ * until `cleanup` is disposed.
  */
 export async function readFile(
   { path, ...input }: TextInput,

@@ -25,7 +25,7 @@ const OPTIONS: Options = {
   relax_column_count: true,
   // A quote in the middle of an unquoted cell, as in `5" pipe`, is content.
   relax_quotes: true,
-  // It fits the largest value in base64. Without it, an unclosed quote would collect the whole file.
+  // It fits the largest value in base64. Without it, an unclosed quote would collect the file.
   max_record_size: 1.5 * VALUE_BYTES_MAX,
 };
 
