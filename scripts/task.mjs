@@ -27,10 +27,6 @@ const TASKS = {
   build: (args) => runInForeground(BUN, ["scripts/build.ts", ...args]),
   release: (args) => runInForeground(BUN, ["scripts/release.ts", ...args]),
   postpack: () => runInForeground(BUN, ["scripts/pack.ts"]),
-  async "renew:scalar"() {
-    console.log("The viewer of /swagger is now a dependency: run npm install -E rapidoc@latest.");
-    return 0;
-  },
   test: (args) => test("quick", args),
   "test:all": (args) => test("all", args),
   "test:long": (args) => test("long", args),
@@ -203,8 +199,7 @@ async function main() {
   const [, benchmark] = name.match(/^bench:(.+)/) ?? [];
   const task = TASKS[name] ?? (benchmark ? () => runBenchmark(benchmark, args) : undefined);
   if (task === undefined) {
-    const listed = Object.keys(TASKS).filter((each) => each !== "renew:scalar");
-    throw new Error(`unknown task "${name}"; use one of: ${listed.join(", ")}`);
+    throw new Error(`unknown task "${name}"; use one of: ${Object.keys(TASKS).join(", ")}`);
   }
   installMissing();
   chooseSeed();

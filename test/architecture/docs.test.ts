@@ -169,8 +169,8 @@ describe("the docs", () => {
     const named = (page: string) =>
       [...read(page).matchAll(/\bnpm run (?:-s )?([a-z:]+)/g)].map(([, name = ""]) => name);
     expect(PAGES.flatMap(named).filter((name) => !(name in scripts))).toEqual([]);
-    // These are run as `npm start`, `npm test`, `npm pack` and scripts/release, or are stubs.
-    const others = ["start", "test", "postpack", "release", "renew:scalar"];
+    // These are run as `npm start`, `npm test`, `npm pack` and scripts/release.
+    const others = ["start", "test", "postpack", "release"];
     const expected = Object.keys(scripts).filter((name) => !others.includes(name));
     expect([...new Set(named("docs/develop/scripts.md"))].toSorted()).toEqual(expected.toSorted());
   });
