@@ -1,12 +1,10 @@
 /** The manifest of an append-only directory. Each line has key-value pairs that describe a file. */
+import { toByteString } from "#base/encoding/utf8.ts";
+import { splitQuoted } from "#base/text/quoted-words.ts";
 import { RedisFileError } from "../redis-files/records.ts";
 
 const TYPES = { b: "base", i: "incremental", h: "history" } as const;
 const LINE_LENGTH_MAX = 1_024;
-
-/** A word that may end with a quoted part, as in Redis's configuration. */
-const WORD = /\s*([^\s"']*)(?:"((?:[^"\\]|\\.)*)"|'((?:\\'|[^'])*)')?(?=\s|$)/y;
-const ESCAPES: Readonly<Record<string, string>> = { n: "\n", r: "\r", t: "\t", b: "\b", a: "\x07" };
 
 export interface ManifestEntry {
   /** The file's name, relative to the manifest's directory. */
@@ -51,8 +49,8 @@ function invalid(line: number, problem: string): RedisFileError {
 
 /** Parses one line. Unknown fields, such as the replication offsets of Redis 8, are ignored. */
 function entryOf(line: string): ManifestEntry | undefined {
-  const words = wordsOf(line.trim());
-  if (words.length % 2 === 1) return undefined;
+  const words = splitQuoted(line.trim());
+  if (words === undefined || words.length % 2 === 1) return undefined;
   const field = (name: string) =>
     words.findLast((_, at) => at % 2 === 1 && words[at - 1]?.toLowerCase() === name) ?? "";
   const name = Buffer.from(field("file"), "latin1").toString();
@@ -61,23 +59,9 @@ function entryOf(line: string): ManifestEntry | undefined {
   return type && sequence > 0 && /^[^/\\\0]+$/.test(name) ? { name, sequence, type } : undefined;
 }
 
-/** Splits a line into words. Returns an empty array if its quotes are unbalanced. */
-function wordsOf(line: string): string[] {
-  const words: string[] = [];
-  for (WORD.lastIndex = 0; WORD.lastIndex < line.length; ) {
-    const [whole, plain, double = "", single = ""] = WORD.exec(line) ?? [];
-    if (!whole) return [];
-    const unescaped = double.replace(/\\(?:x([\da-fA-F]{2})|(.))/g, (_, hex, letter) =>
-      hex ? String.fromCharCode(Number.parseInt(hex, 16)) : (ESCAPES[letter] ?? letter),
-    );
-    words.push(plain + unescaped + single.replaceAll("\\'", "'"));
-  }
-  return words;
-}
-
 function quoted(name: string): string {
   if (/^[\w.-]+$/.test(name)) return name;
-  const bytes = Buffer.from(name).toString("latin1");
+  const bytes = toByteString(name);
   const hexOf = (byte: string) => byte.charCodeAt(0).toString(16).padStart(2, "0");
   return `"${bytes.replace(/[^ -~]|["\\]/g, (byte) => `\\x${hexOf(byte)}`)}"`;
 }

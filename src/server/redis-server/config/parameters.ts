@@ -1,6 +1,7 @@
 /** What CONFIG GET reports under `kvnode redis-server`. Backup scripts use it to find the files. */
 
 import { resolve } from "node:path";
+import { toByteString } from "#base/encoding/utf8.ts";
 import { readRedisBytes } from "#base/text/bytes.ts";
 import type { GroupNodeSettings } from "../../config/settings.ts";
 import type { FileSettings, SaveRule } from "../file-settings.ts";
@@ -8,7 +9,7 @@ import { ALIASES, UNSAFE } from "./directives.ts";
 import { HARMLESS_DEFAULTS, usualNameOf } from "./harmless.ts";
 import { TEXTS, WARNED } from "./ignored.ts";
 import type { RedisConfig, Values } from "./read.ts";
-import { SECRET, toBytes } from "./syntax.ts";
+import { SECRET } from "./syntax.ts";
 import { type BindAddress, listOf } from "./values.ts";
 
 type Parameters = Record<string, string>;
@@ -153,7 +154,8 @@ function showText(text = ""): string {
 function showAll(values: Readonly<Record<string, string | number | boolean>>): Parameters {
   const parameters: Parameters = {};
   for (const [name, value] of Object.entries(values)) {
-    parameters[name] = typeof value === "boolean" ? (value ? "yes" : "no") : toBytes(`${value}`);
+    parameters[name] =
+      typeof value === "boolean" ? (value ? "yes" : "no") : toByteString(`${value}`);
   }
   return withAliases(parameters);
 }

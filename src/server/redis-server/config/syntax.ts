@@ -3,6 +3,8 @@
  * because a password may contain any byte. Errors never quote a line, which may have a password.
  */
 
+import { toByteString } from "#base/encoding/utf8.ts";
+import { splitQuoted } from "#base/text/quoted-words.ts";
 import { quoteGiven, SettingError } from "../../config/setting.ts";
 
 export interface Line {
@@ -11,9 +13,6 @@ export interface Line {
   readonly place: string;
 }
 
-/** A word: an unquoted prefix, followed by at most one quoted part, which must end the word. */
-const WORD = /([^ \t\r\n"']*)(?:"((?:\\.|[^"\\])*)"|'((?:\\'|[^'])*)')?(?:[ \t\r\n]+|$)/sy;
-const ESCAPES: Readonly<Record<string, string>> = { n: "\n", r: "\r", t: "\t", b: "\b", a: "\x07" };
 /**
  * A line ends at LF, CRLF or CR, but not at a CR that is followed by an ACL rule. Such a CR is the
  * end of a substituted variable, such as a password, that came from a file with Windows line
@@ -24,10 +23,6 @@ const BYTE_ORDER_MARK = /^\xef\xbb\xbf/;
 
 /** The directives whose values may hold a password. */
 export const SECRET = /^(requirepass|user|rename-command|\w+auth|.*-pass)$/i;
-
-export function toBytes(text: string): string {
-  return Buffer.from(text).toString("latin1");
-}
 
 export function toText(bytes: string): string {
   return Buffer.from(bytes, "latin1").toString();
@@ -42,25 +37,14 @@ export function quotePath(path: string): string {
 }
 
 export function splitWords(line: string, place: string): string[] {
-  const words: string[] = [];
-  const text = line.replace(/^[ \t\r\n]+/, "");
-  for (WORD.lastIndex = 0; WORD.lastIndex < text.length; ) {
-    const [, bare, double = "", single = ""] = WORD.exec(text) ?? [];
-    if (bare === undefined) {
-      throw new SettingError(
-        `The quotes in ${place} are unbalanced: put the whole value in double quotes, and a ` +
-          "backslash before each one inside it.",
-      );
-    }
-    words.push(bare + withoutEscapes(double) + single.replaceAll("\\'", "'"));
+  const words = splitQuoted(line);
+  if (words === undefined) {
+    throw new SettingError(
+      `The quotes in ${place} are unbalanced: put the whole value in double quotes, and a ` +
+        "backslash before each one inside it.",
+    );
   }
   return words;
-}
-
-function withoutEscapes(text: string): string {
-  return text.replace(/\\(?:x([\da-fA-F]{2})|(.))/gs, (_, hex, letter) =>
-    hex ? String.fromCharCode(Number.parseInt(hex, 16)) : (ESCAPES[letter] ?? letter),
-  );
 }
 
 /** Redis splits a line of an `aclfile` only at spaces, so quotes and backslashes are literal. */
@@ -119,8 +103,8 @@ export function parseArguments(args: readonly string[]): Arguments {
     }
     if (arg === "-" && !isValue && (at === 0 || at === args.length - 1)) readsInput = true;
     else if (arg.startsWith("--") && !isValue) {
-      options.push({ words: splitWords(toBytes(arg.slice(2)), place), place });
-    } else if (words !== undefined) words.push(toBytes(arg));
+      options.push({ words: splitWords(toByteString(arg.slice(2)), place), place });
+    } else if (words !== undefined) words.push(toByteString(arg));
     else {
       throw new SettingError(
         `Argument ${at + 1} is not an option: name one configuration file first, and then ` +

@@ -6,6 +6,7 @@
  * cheaper than creating a buffer view.
  */
 
+import { splitQuoted } from "#base/text/quoted-words.ts";
 import { madeProgress } from "#base/work/progress.ts";
 import { ReplyError } from "./reply.ts";
 
@@ -213,7 +214,7 @@ export class Parser {
   #readInline(): Args | undefined {
     const end = this.#lineEnd("inline request");
     if (end === NONE) return undefined;
-    const args = splitInline(this.#text.slice(this.#at, end));
+    const args = splitQuoted(this.#text.slice(this.#at, end));
     if (args === undefined) throw new ProtocolError("unbalanced quotes in request");
     this.#at = end + 1;
     return args;
@@ -337,27 +338,4 @@ export function argAt(text: string, start: number, end: number): string {
   for (let at = start; at < end; at++) arg += text[at];
   recentArgs[slot] = arg;
   return arg;
-}
-
-const WORD =
-  /([^ \t\r\n"']*)(?:"((?:[^"\\]|\\.)*)"|'((?:\\'|\\(?!')|[^'\\])*)')?(?:[ \t\r\n]+|$)/sy;
-
-const ESCAPES: Readonly<Record<string, string>> = { n: "\n", r: "\r", t: "\t", b: "\b", a: "\x07" };
-
-/** Splits an inline command at spaces outside quotes. Undefined if its quotes are malformed. */
-function splitInline(line: string): string[] | undefined {
-  const args: string[] = [];
-  WORD.lastIndex = line.search(/[^ \t\r\n]|$/);
-  while (WORD.lastIndex < line.length) {
-    const [, bare, double = "", single = ""] = WORD.exec(line) ?? [];
-    if (bare === undefined) return undefined;
-    args.push(bare + withoutEscapes(double) + single.replaceAll("\\'", "'"));
-  }
-  return args;
-}
-
-function withoutEscapes(text: string): string {
-  return text.replace(/\\(?:x([\da-fA-F]{2})|(.))/gs, (_, hex: string | undefined, sign: string) =>
-    hex === undefined ? (ESCAPES[sign] ?? sign) : String.fromCharCode(Number.parseInt(hex, 16)),
-  );
 }
