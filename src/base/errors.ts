@@ -137,8 +137,7 @@ export function refusal(code: ErrorCode, message: string, details?: KvError["det
 
 /**
  * Encodes an error for another node, where no HTTP response carries its status. The field `status`
- * is added only for a code that this release does not know. A known code needs none, and release
- * 0.9 would show the field to its clients.
+ * is added only for a code that this release does not know. A known code needs none.
  */
 export function errorToJson(error: KvError): Record<string, unknown> {
   const { code, message, outcome, details } = error;

@@ -10,10 +10,7 @@ export function parseDatabase(text: string): number | undefined {
 
 const ON_KEYS = /^(?:\/via\/[^/]+)?\/(?:kv|batch|settle|usage|watch|dump)(?:[/?]|$)/;
 
-/**
- * Adds `db` to the path of a request on keys. It is left out for database 0, the default, because
- * older nodes reject the parameter.
- */
+/** Adds `db` to the path of a request on keys. It is left out for database 0, the default. */
 export function inDatabase(path: string, database: number): string {
   if (database === 0 || !ON_KEYS.test(path)) return path;
   return `${path}${path.includes("?") ? "&" : "?"}db=${database}`;

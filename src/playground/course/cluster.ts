@@ -58,7 +58,6 @@ interface World extends MemberWorld {
 export class SteeredCluster {
   readonly controller: ControllerMachine;
   readonly workers: readonly PlaygroundWorker[];
-  readonly partitions: number;
   /** The controller's latest assignment for each partition, kept here even if it crashes. */
   readonly assignments: Assignment[] = [];
   /** By partition, the worker that led it at the start. */
@@ -86,7 +85,6 @@ export class SteeredCluster {
       this.#noteDecisions();
     };
     this.#world = world;
-    this.partitions = partitions;
     this.controller = new ControllerMachine({ ...shared, controllerStepped }, lanes.length, {
       ...settings,
       workers,

@@ -89,10 +89,6 @@ export class OpenWatches {
     this.#connections = connections;
   }
 
-  get size(): number {
-    return this.#open.size;
-  }
-
   /** Lists the watch until the returned function is called. */
   add(request: Request, kind: OpenWatch["kind"], prefix: string): () => void {
     const address = this.#connections?.endpointOf(request) ?? "unknown";

@@ -1,6 +1,7 @@
 /** Reads an RDB file of Redis or Valkey as records. See ../DESIGN.md. */
 import { KEY_BYTES_MAX } from "#base/encoding/binary-keys.ts";
 import { LAST_DATABASE } from "#base/keyspace/databases.ts";
+import { runAtOnce } from "#base/scheduling/time-slice.ts";
 import {
   KEY_TOO_LARGE,
   type Origin,
@@ -26,8 +27,6 @@ import {
 } from "./skip-foreign.ts";
 
 export interface RdbOptions {
-  /** The offset of the header. */
-  readonly start?: number | undefined;
   /**
    * The size limit for values and members; a larger one is `unsupported`. The default is 512 MiB.
    */
@@ -41,14 +40,6 @@ export interface RdbSummary extends Origin {
   readonly version: number;
   /** The offset after the checksum. */
   readonly end: number;
-}
-
-export interface VerifiedRdb extends RdbSummary {
-  /** The number of keys that kvnode can hold, including expired ones. */
-  readonly keys: number;
-  readonly libraries: number;
-  readonly unsupported: number;
-  readonly firstUnsupported: UnsupportedRecord | undefined;
 }
 
 const STRING_BYTES_MAX = 512 * 1024 * 1024;
@@ -71,7 +62,7 @@ export function readRdb(fd: number, options: RdbOptions = {}): Generator<RedisRe
 }
 
 export function* readRdbInSteps(fd: number, options: RdbOptions): RecordSteps<RdbSummary> {
-  const input = new RdbInput(fd, options.start ?? 0, options.stringBytesMax ?? STRING_BYTES_MAX);
+  const input = new RdbInput(fd, 0, options.stringBytesMax ?? STRING_BYTES_MAX);
   input.onRead = options.onRead;
   const { version, origin, code: first } = readStart(input);
   const isValkey = version >= VERSIONS.fieldTtls.valkey;
@@ -103,19 +94,8 @@ export function* readRdbInSteps(fd: number, options: RdbOptions): RecordSteps<Rd
 }
 
 /** Reads a whole file, so that damage is found before any of its records is used. */
-export function verifyRdb(fd: number, options: RdbOptions = {}): VerifiedRdb {
-  const counts = { keys: 0, libraries: 0, unsupported: 0 };
-  let firstUnsupported: UnsupportedRecord | undefined;
-  const records = readRdb(fd, options);
-  for (;;) {
-    const { done, value } = records.next();
-    if (done) return { ...value, ...counts, firstUnsupported };
-    if (value.kind === "unsupported") {
-      firstUnsupported ??= value;
-      counts.unsupported++;
-    } else if (value.kind === "library") counts.libraries++;
-    else if (value.kind === "string" || value.isFirst) counts.keys++;
-  }
+export function verifyRdb(fd: number, options: RdbOptions): RdbSummary {
+  return runAtOnce(readRdb(fd, options));
 }
 
 /** Skips a record that is only a hint for Redis, such as a table size. False for other records. */

@@ -3,7 +3,7 @@ import { afterAll, describe, expect, test } from "bun:test";
 import fc from "fast-check";
 import { toSortable } from "#core/entries/collections/sortable.ts";
 import { crc64, crc64OfZeros } from "#server/redis-files/rdb/crc64.ts";
-import { type RdbOptions, verifyRdb } from "#server/redis-files/rdb/read.ts";
+import type { RdbOptions } from "#server/redis-files/rdb/read.ts";
 import { versionFor } from "#server/redis-files/rdb/write.ts";
 import type { MembersRecord, RedisRecord } from "#server/redis-files/records.ts";
 import { arbitraryRdb } from "../../../fuzz/rdb-property.ts";
@@ -137,14 +137,14 @@ describe("the reader", () => {
     const members = sizes.map((size) => ({ name: "", value: "x".repeat(size) }));
     const parts = recordsOf(toRdb([collection("list", members)])) as MembersRecord[];
     expect(parts.map(({ members }) => members.length)).toEqual([2_000, 1, 1, 1, 1]);
-    expect(verifyRdb(scratch.fd)).toMatchObject({ keys: 1, libraries: 0, unsupported: 0 });
+    expect(parts.map(({ isFirst }) => isFirst)).toEqual([true, false, false, false, false]);
   });
 
   test("accepts further bytes only in an append-only file, or the mark of redis-cli", () => {
     const file = sampleFile("redis-6");
-    const around = Buffer.concat([bytes("ab"), file, bytes("*1\r\n")]);
-    expect(scratch.read(around, { start: 2, isPreamble: true }).end).toBe(2 + file.length);
-    expect(scratch.refusalOf(around.subarray(2))).toContain(`ends at byte ${file.length}`);
+    const continued = Buffer.concat([file, bytes("*1\r\n")]);
+    expect(scratch.read(continued, { isPreamble: true }).end).toBe(file.length);
+    expect(scratch.refusalOf(continued)).toContain(`ends at byte ${file.length}`);
     expect(scratch.refusalOf(Buffer.concat([file, bytes("0f".repeat(20))]))).toBeUndefined();
   });
 });
