@@ -9,7 +9,7 @@ import { runKvnode, startKvnode } from "../support/processes/kvnode-process.ts";
 import { FAST_ROOT, temporaryDirectories } from "../support/runner/temporary-directory.ts";
 import { byTier, LONG_SUITE } from "../support/runner/tier.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
-import { commandOf, PREVIOUS, since, useReleases } from "./releases.ts";
+import { commandOf, PREVIOUS, type Release, since, useReleases } from "./releases.ts";
 
 const HOUR_MS = 3_600_000;
 const MONTH_MS = 30 * 24 * HOUR_MS;
@@ -69,22 +69,22 @@ describe.if(isAvailable).each(VERSIONS)("a directory of %s", (version) => {
 });
 
 /** The releases that have used a directory, of which the first has a clock with a late origin. */
-const HISTORIES = byTier<[string, NodeJS.Signals][]>({
-  all: [["0.9", "SIGTERM"]],
+const HISTORIES = byTier<[Release[], NodeJS.Signals][]>({
+  all: [[["0.9"], "SIGTERM"]],
   long: [
-    ["0.9", "SIGTERM"],
-    ["0.9", "SIGKILL"],
-    [`0.9 and ${PREVIOUS}`, "SIGKILL"],
+    [["0.9"], "SIGTERM"],
+    [["0.9"], "SIGKILL"],
+    [["0.9", PREVIOUS], "SIGKILL"],
   ],
 });
 
 test.if(isAvailable).each(HISTORIES)(
-  "a directory of %s keeps Unix times through a late boot after %s, like a new one",
+  "a directory of %j keeps Unix times through a late boot after %s, like a new one",
   async (history, signal) => {
     using clock = new MovableClock();
     const [directory, { env }] = [newDirectory(), clock];
     let atMs: number | undefined;
-    for (const version of history.split(" and ")) {
+    for (const version of history) {
       await using old = await start(directory, [], { command: commandOf(version) });
       atMs ??= await write(old);
       await old.stop(signal);
