@@ -34,8 +34,9 @@ function formatsOf(version: Version): string[] {
   return ["jsonl", ...byTier({ all: [chosen], long: others })];
 }
 
-async function keysAt({ redisPort }: Place, prefix: string) {
-  const { keys } = await dumpServer(redisPort);
+async function keysAt({ redisPort }: Place, prefix: string, version: Version) {
+  // The exports of earlier releases sort the members.
+  const { keys } = await dumpServer(redisPort, { all: !since("0.9").includes(version) });
   return Object.entries(keys).filter(([name]) => name.startsWith(`0:${prefix}`));
 }
 
@@ -62,9 +63,9 @@ describe.if(useReleases(VERSIONS)).each(VERSIONS)("the data of release %s", (ver
       await runCli("this build", "import", file, "--node", imported.url);
       // A TTL in a file may resume with the time that was left, rounded.
       const errorMs = 5_000 + performance.now() - startedAtMs;
-      const expected = await keysAt(restored, prefix);
+      const expected = await keysAt(restored, prefix, version);
       expect(expected.length).toBeGreaterThanOrEqual(CELLS.length);
-      expect(Object.fromEntries(await keysAt(imported, prefix)), format).toEqual(
+      expect(Object.fromEntries(await keysAt(imported, prefix, version)), format).toEqual(
         Object.fromEntries(expected.map(([name, key]) => [name, withErrors(key, errorMs)])),
       );
     }

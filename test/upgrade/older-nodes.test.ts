@@ -1,13 +1,14 @@
 /** This build meets running nodes that are too old for a rolling upgrade. */
 import { describe, expect, test } from "bun:test";
 import type { Version } from "../../bench/guard/releases.ts";
+import { times } from "../redis/wire.ts";
 import { call } from "../support/http/call.ts";
-import { untilStatus } from "../support/http/until-answer.ts";
+import { untilBody, untilStatus } from "../support/http/until-answer.ts";
 import { KVNODE_COMMAND, runKvnode } from "../support/processes/kvnode-process.ts";
 import { byTier, LONG_SUITE } from "../support/runner/tier.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
-import { Contents } from "./contents.ts";
-import { fleetFor, type Kind, newDirectory, useFleets } from "./deployments.ts";
+import { Contents, FILLER } from "./contents.ts";
+import { fleetFor, type Kind, newDirectory, PARTITIONS, useFleets } from "./deployments.ts";
 import type { Fleet, Place } from "./fleet.ts";
 import { commandOf, LEVELS, PREVIOUS, useReleases, VERSIONS } from "./releases.ts";
 import { promote } from "./rolling-upgrade.ts";
@@ -15,38 +16,52 @@ import { promote } from "./rolling-upgrade.ts";
 type Case = [Kind, Version];
 
 const ADVICE = /stop all nodes, upgrade them all/;
+const AT_LEVEL_6 = /is at feature level 6.*stop all nodes, upgrade them all/;
 const OLDER = VERSIONS.slice(0, -1);
 const KINDS = ["group", "cluster"] as const;
 const EVERY_CASE = KINDS.flatMap((kind) => OLDER.map((version): Case => [kind, version]));
 
 useFleets();
 
-/** The node says what to do, in its log and in `kvnode status`. */
-async function expectAdviceAt(fleet: Fleet, place: Place): Promise<void> {
-  const node = fleet.processOf(place);
-  await node.until(() => ADVICE.test(node.stdout()), { what: `the advice of ${place.id}` });
+/** Upgrades one node, which says what to do, in its log and in `kvnode status`. */
+async function upgradeInVain(fleet: Fleet, place: Place, advice = ADVICE): Promise<void> {
+  await fleet.end(place);
+  const node = fleet.start(place, KVNODE_COMMAND);
+  await node.until(() => advice.test(node.stdout()), { what: `the advice of ${place.id}` });
   const isShown = async () => {
     const { stdout, stderr } = await runKvnode(["status", "--node", place.url]);
-    expect((stdout + stderr).replaceAll(/\s+/g, " ")).toMatch(ADVICE);
+    expect((stdout + stderr).replaceAll(/\s+/g, " ")).toMatch(advice);
     return true;
   };
   await waitUntil(isShown, { what: "kvnode status to show the advice" });
 }
 
-async function followAdvice(fleet: Fleet, contents: Contents): Promise<void> {
+/** Resolves to the keys that any node, old or new, has acknowledged. */
+async function writeEverywhere({ replicas }: Fleet): Promise<string[]> {
+  const write = async ({ url }: Place, key: string) => {
+    const { status } = await call("PUT", `${url}/kv/${key}`, { value: key });
+    return status === 200 ? [key] : [];
+  };
+  const writes = replicas.flatMap((place) =>
+    times(PARTITIONS, (at) => write(place, `${FILLER}${place.id}-${at}`)),
+  );
+  return (await Promise.all(writes)).flat();
+}
+
+/** Clients go on writing until the operator follows the advice. Resolves to their successes. */
+async function followAdvice(fleet: Fleet, contents: Contents): Promise<number> {
+  const acknowledged = await writeEverywhere(fleet);
   await fleet.stopAll("SIGTERM");
   await fleet.open(KVNODE_COMMAND);
   await contents.check(fleet);
+  const { url } = await fleet.entry();
+  for (const key of acknowledged) await untilBody(`${url}/kv/${key}`, (it) => it.value === key);
   await fleet.untilEqual();
+  return acknowledged.length;
 }
 
-/** Upgrades one follower or worker, while the others go on acknowledging writes. */
-async function upgradeOne(fleet: Fleet, contents: Contents, version: Version): Promise<void> {
-  const place = fleet.without(await fleet.leader()).places[0] as Place;
-  await fleet.end(place);
-  fleet.start(place, KVNODE_COMMAND);
-  await expectAdviceAt(fleet, place);
-  await contents.add(fleet.without(place), version);
+async function firstFollowerOf(fleet: Fleet): Promise<Place> {
+  return fleet.without(await fleet.leader()).places[0] as Place;
 }
 
 const isAvailable = useReleases(VERSIONS);
@@ -61,8 +76,8 @@ describe.if(isAvailable)("a rolling upgrade is refused with advice that loses no
   test.each(byTier({ all: chosen, long: EVERY_CASE }))("in a %s of %s", async (kind, version) => {
     const fleet = fleetFor(kind, version);
     const contents = await Contents.writtenBy(version, fleet);
-    await upgradeOne(fleet, contents, version);
-    await followAdvice(fleet, contents);
+    await upgradeInVain(fleet, await firstFollowerOf(fleet));
+    expect(await followAdvice(fleet, contents)).toBeGreaterThan(0);
   });
 
   test.each(byTier<Kind[]>({ all: ["group"], long: [...KINDS] }))(
@@ -71,19 +86,14 @@ describe.if(isAvailable)("a rolling upgrade is refused with advice that loses no
       const fleet = fleetFor(kind, "0.8");
       const contents = await Contents.writtenBy("0.8", fleet);
       await fleet.killAll();
-      // A member that is down holds the level.
-      const absent = fleet.replicas.at(-1) as Place;
-      const others = fleet.without(absent);
+      // One member of 0.8 holds the level.
+      const oldest = fleet.replicas.at(-1) as Place;
+      const others = fleet.without(oldest);
       await others.startAll(commandOf(PREVIOUS));
-      await others.untilLevel(LEVELS["0.8"]);
-      await contents.add(others, "0.8");
-      const place = others.without(await others.leader()).places[0] as Place;
-      await fleet.end(place);
-      fleet.start(place, KVNODE_COMMAND);
-      await expectAdviceAt(fleet, place);
-      fleet.start(absent, KVNODE_COMMAND);
-      await untilStatus(200, "GET", `${absent.url}/health`);
-      await followAdvice(fleet, contents);
+      fleet.start(oldest, commandOf("0.8"));
+      await contents.add(fleet, "0.8");
+      await upgradeInVain(fleet, await firstFollowerOf(others), AT_LEVEL_6);
+      expect(await followAdvice(fleet, contents)).toBeGreaterThan(0);
     },
   );
 
@@ -94,13 +104,13 @@ describe.if(isAvailable)("a rolling upgrade is refused with advice that loses no
       const fleet = fleetFor("group", version);
       const contents = await Contents.writtenBy(version, fleet);
       const old = await fleet.leader();
-      await upgradeOne(fleet, contents, version);
       const others = fleet.without(old);
-      const second = others.places[1] as Place;
+      const [first, second] = others.places as [Place, Place];
+      await upgradeInVain(fleet, first);
+      await contents.add(fleet.without(first), version);
       await others.restart(second, KVNODE_COMMAND, { waits: false });
       await contents.check(others);
       await contents.add(others, PREVIOUS);
-      expect((await call("PUT", `${old.url}/kv/stray`, { value: 1 })).status).not.toBe(200);
       await followAdvice(fleet, contents);
     },
   );
@@ -111,10 +121,7 @@ describe.if(isAvailable)("a rolling upgrade is refused with advice that loses no
     async (version) => {
       const fleet = fleetFor("cluster", version);
       const contents = await Contents.writtenBy(version, fleet);
-      const controller = fleet.place("controller");
-      await fleet.end(controller);
-      fleet.start(controller, KVNODE_COMMAND);
-      await expectAdviceAt(fleet, controller);
+      await upgradeInVain(fleet, fleet.place("controller"));
       await followAdvice(fleet, contents);
     },
   );
