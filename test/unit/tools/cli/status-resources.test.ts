@@ -6,7 +6,7 @@ import { type NodeResources, resourceWarnings } from "#server/diagnosis/resource
 import { resourcesJson } from "#tools/cli/status/common.ts";
 
 function memory(change: Partial<MemoryStatus> = {}): MemoryStatus {
-  const counts = { residentBytes: 0, evictedKeys: 0, refusedWrites: 0 };
+  const counts = { residentBytes: 0, evictedKeys: 0, refusedWrites: 0, expiredKeys: 0 };
   return { ...counts, limitBytes: 1_000, usedBytes: 800, full: false, eviction: "none", ...change };
 }
 
