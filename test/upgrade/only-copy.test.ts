@@ -22,6 +22,9 @@ import { groupOf, newDirectory, useFleets } from "./deployments.ts";
 import type { Fleet, Place } from "./fleet.ts";
 import { commandOf, PREVIOUS, useReleases } from "./releases.ts";
 
+/** The removal of its last old member raises a group's level, so that member must be upgraded. */
+const TOO_LATE = /runs an earlier release.*upgrade/;
+
 useFleets();
 
 /** Starts three nodes, of which the last or the other two run the earlier release. */
@@ -42,6 +45,10 @@ async function afterAbsence(older: "last" | "others", elections: number) {
   await put(await others.leader(), "later");
   await elect(others, elections);
   fleet.start(last, commandAt(last));
+  if (older === "last") {
+    await others.untilLogged(TOO_LATE);
+    await restart(fleet, last);
+  }
   await fleet.untilReady();
   return { fleet, data };
 }
@@ -93,12 +100,18 @@ describe.if(isAvailable).each([
 
   // Three elections take the old majority past the forced epoch. Otherwise either may be higher.
   test.if(LONG_SUITE).each([0, 3])(
-    "a forced leader stops an old majority after %d elections, whose writes are kept",
+    "a forced leader keeps the writes of an old majority that has had %d elections",
     async (elections) => {
       const { fleet, survivor, others, aside } = await withTwoLeaders(older, elections);
-      for (const node of others.places) await untilShows(node, { removed: true });
-      for (const node of others.places) {
-        await follow(await readyOf(node, "was removed"), "member add");
+      if (older === "others") {
+        await fleet.untilLogged(TOO_LATE);
+        await others.stopAll("SIGTERM");
+        for (const node of others.places) fleet.start(node, KVNODE_COMMAND);
+      } else {
+        for (const node of others.places) await untilShows(node, { removed: true });
+        for (const node of others.places) {
+          await follow(await readyOf(node, "was removed"), "member add");
+        }
       }
       await expectMerged(fleet, survivor, aside);
     },

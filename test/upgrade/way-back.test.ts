@@ -1,4 +1,4 @@
-/** The last release reads this build's backups, exports and Redis files, but not its directories. */
+/** The last release reads this build's backups, exports and Redis files, but no directory. */
 import { Database } from "bun:sqlite";
 import { describe, expect, test } from "bun:test";
 import { copyFileSync, existsSync, readdirSync, readFileSync, renameSync, statSync } from "node:fs";
