@@ -36,6 +36,8 @@ import type { Roles } from "./roles.ts";
 const PAGE_BUDGET = 256 * 1024;
 
 export class Acceptor {
+  /** The last leader that this node could not follow, and when that leader made contact. */
+  declined: { readonly leader: string; readonly atMs: number } | undefined;
   /** URL of the current or most recent leader. */
   leaderAddress: string | null = null;
   readonly #state: AcceptorHost;
@@ -287,8 +289,7 @@ export class Acceptor {
 
   /** Reports this node's state to a leader that it can't follow, and asks that leader why. */
   #decline(link: Link, leader: string, epoch: number): void {
-    const { sightings, options } = this.#state;
-    sightings.declined = { leader, atMs: options.clock.nowMs() };
+    this.declined = { leader, atMs: this.#state.options.clock.nowMs() };
     this.#state.afterwards(() => this.#sendState(link, epoch));
   }
 

@@ -34,6 +34,7 @@ export class Findings {
   readonly #state: RolesHost;
   readonly #leaderRole: Readonly<LeaderRole>;
   readonly #candidateRole: Readonly<CandidateRole>;
+  #otherGroup: readonly string[] | undefined;
 
   constructor(
     state: RolesHost,
@@ -43,6 +44,11 @@ export class Findings {
     this.#state = state;
     this.#leaderRole = leaderRole;
     this.#candidateRole = candidateRole;
+  }
+
+  /** The members of another group that was meant to be the same as this node's. Never cleared. */
+  get otherGroup(): readonly string[] | undefined {
+    return this.#otherGroup;
   }
 
   /** Checks a message from a leader or candidate, on a link that the sender opened. */
@@ -120,10 +126,10 @@ export class Findings {
   }
 
   #stopWrites(otherGroup: StateMessage): void {
-    const { sightings, options } = this.#state;
-    if (sightings.otherGroup !== undefined) return;
-    sightings.otherGroup = replies.addressesIn(otherGroup);
-    const { reason } = advice.secondGroup(options.hello, sightings.otherGroup);
+    const { options } = this.#state;
+    if (this.#otherGroup !== undefined) return;
+    this.#otherGroup = replies.addressesIn(otherGroup);
+    const { reason } = advice.secondGroup(options.hello, this.#otherGroup);
     options.logger.error("group.duplicate", { reason });
   }
 

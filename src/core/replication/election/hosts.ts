@@ -15,7 +15,7 @@ import type { GroupFollower } from "../follower/group-follower.ts";
 import type { GroupLeader } from "../leader/group-leader.ts";
 import type { LeaderHost } from "../leader/leadership.ts";
 import type { Roster } from "../membership/roster.ts";
-import type { Sightings } from "../membership/sightings.ts";
+import type { Heard } from "../membership/sightings.ts";
 import type { GroupAssignment, GroupOptions } from "../options.ts";
 import type { ReplicaContents } from "../replica-contents.ts";
 import type { Lineage } from "../rollback/history.ts";
@@ -32,7 +32,7 @@ export interface GroupView extends RollbackView, ClockHost {
   readonly lineage: Lineage;
   readonly quorum: QuorumState;
   readonly roster: Roster;
-  readonly sightings: Sightings;
+  readonly sightings: Heard;
   readonly clock: ClockKeeper;
   readonly storageFailure: Error | undefined;
 }

@@ -6,21 +6,23 @@ import { explanationOf } from "../membership/advice.ts";
 import { type Facts, type Standing, standingOf } from "../membership/standing.ts";
 import type { GroupState } from "./group-state.ts";
 
-interface Activity extends Pick<Facts, "isReturning"> {
+interface Activity extends Pick<Facts, "isReturning" | "otherGroup"> {
   /** Why the node is not leader yet, if it is a candidate. */
   readonly waitsFor: KvError | undefined;
 }
 
 /** Whether the node is plainly a member. Requests ask, so this must be cheap. */
-export function isPlainMember(state: GroupState): boolean {
-  const { leader, follower, sightings } = state;
+export function isPlainMember(
+  { leader, follower }: GroupState,
+  otherGroup: Facts["otherGroup"],
+): boolean {
   const isWell = leader ?? (follower.leadership && follower.core.synced);
-  return Boolean(isWell) && sightings.otherGroup === undefined;
+  return Boolean(isWell) && otherGroup === undefined;
 }
 
 export function standingIn(state: GroupState, activity: Activity): Standing {
   const { record, roster, follower, options, lostWrites } = state;
-  const { isReturning, waitsFor } = activity;
+  const { isReturning, otherGroup, waitsFor } = activity;
   const hasData = state.kept.epoch > 0;
   const standing = standingOf({
     node: options.hello,
@@ -37,6 +39,7 @@ export function standingIn(state: GroupState, activity: Activity): Standing {
     saveFailure: lostWrites.failure,
     rebuildFailure: hasData && follower.core.rebuilding ? state.storageFailure?.message : undefined,
     campaign: waitsFor && explanationOf(waitsFor),
+    otherGroup,
     heard: state.sightings,
   });
   if (!options.overTls || standing.advice === undefined) return standing;

@@ -153,12 +153,17 @@ export class Group implements Participant {
 
   /** Whether `standing` would refuse nothing and warn of nothing. This is much cheaper to ask. */
   get isPlainMember(): boolean {
-    return isPlainMember(this.#state);
+    return isPlainMember(this.#state, this.roles.findings.otherGroup);
   }
 
   get standing(): Standing {
     const { isReturning } = this.#acceptor;
-    return standingIn(this.#state, { isReturning, waitsFor: this.waitsFor });
+    const { otherGroup } = this.roles.findings;
+    return standingIn(this.#state, { isReturning, otherGroup, waitsFor: this.waitsFor });
+  }
+
+  get declined(): Acceptor["declined"] {
+    return this.#acceptor.declined;
   }
 
   /** URL of the current or most recent leader, which may be this node; null if none is known. */

@@ -1,6 +1,6 @@
 /**
- * What a node has heard from the nodes that it has asked outside an election. MembershipCheck
- * reports to this class; the node's standing and its pre-vote consult it. This file is pure.
+ * What a node has heard from the nodes that it has asked outside an election. Only
+ * MembershipCheck changes it; the node's standing and its pre-vote consult it. This file is pure.
  *
  * An empty node needs that to find a group that its settings may not name. After membership
  * changes, the nodes in MEMBERS or FOLLOWERS can all be empty or gone while the group runs
@@ -10,6 +10,11 @@
 import type { StateMessage } from "../../contracts/protocol/messages.ts";
 import type { VoteState } from "../../contracts/protocol/replica-state.ts";
 import { MEMBERS_MAX } from "../../entries/group/membership.ts";
+
+/** The sightings as everyone but MembershipCheck sees them. */
+export type Heard = Readonly<Omit<Sightings, "replies" | "follow" | "saw" | "lost" | "clear">> & {
+  readonly replies: ReadonlyMap<string, StateMessage>;
+};
 
 export class Sightings {
   /**
@@ -21,14 +26,10 @@ export class Sightings {
   isOverdue = false;
   /** The latest reply of each connected node, by address. */
   readonly replies = new Map<string, StateMessage>();
-  /** The members of another group that was meant to be the same as this node's. Never cleared. */
-  otherGroup: readonly string[] | undefined;
   /** Advice, while an empty node's directory holds data that a new, empty group would hide. */
   unloadedData: string | undefined;
   /** If another process advertises this empty node's ADDRESS, an address that reaches this node. */
   takenAlias: string | undefined;
-  /** The last leader that this node could not follow, and when that leader made contact. */
-  declined: { readonly leader: string; readonly atMs: number } | undefined;
   readonly #leads = new Set<string>();
   readonly #holders = new Set<string>();
 
@@ -76,7 +77,6 @@ export class Sightings {
   clear(): void {
     this.listening = false;
     this.isOverdue = false;
-    this.declined = undefined;
     this.#leads.clear();
     this.#holders.clear();
   }

@@ -17,7 +17,7 @@ import {
 import type { Explanation } from "./advice.ts";
 import * as advice from "./advice.ts";
 import { addressesIn, isFromLeader } from "./replies.ts";
-import type { Sightings } from "./sightings.ts";
+import type { Heard } from "./sightings.ts";
 
 export type StandingKind =
   /** The node is a member, or has no reason to doubt it. It may still lack a leader. */
@@ -68,13 +68,15 @@ export interface Facts {
   readonly rebuildFailure: string | undefined;
   /** What the node's campaign waits for, if it is a candidate. */
   readonly campaign: Explanation | undefined;
-  readonly heard: Readonly<Sightings>;
+  /** The members of a second group that this node has found, if any. */
+  readonly otherGroup: readonly string[] | undefined;
+  readonly heard: Heard;
 }
 
 export function standingOf(facts: Facts): Standing {
-  const { node, heard, saveFailure, rebuildFailure } = facts;
-  if (heard.otherGroup !== undefined) {
-    return waiting("second group", advice.secondGroup(node, heard.otherGroup));
+  const { node, otherGroup, saveFailure, rebuildFailure } = facts;
+  if (otherGroup !== undefined) {
+    return waiting("second group", advice.secondGroup(node, otherGroup));
   }
   const kind = facts.removed ? "returning" : facts.rolledBack ? "rolled back" : "member";
   if (saveFailure !== undefined) return waiting(kind, advice.unsaved(node, saveFailure));

@@ -169,7 +169,9 @@ export class MembershipCheck {
   /** A leader that keeps contacting this node in vain. Its reply shows what is wrong. */
   #declinedLeader(): string | undefined {
     const { node, clock } = this.#parts;
-    const { leader = "", atMs = Number.NEGATIVE_INFINITY } = node.group.sightings.declined ?? {};
+    const { declined } = node.group;
+    if (declined === undefined || declined.atMs < this.#ledAtMs) return undefined;
+    const { leader, atMs } = declined;
     return clock.nowMs() - atMs < DECLINED_MS || node.dialers.includes(leader) ? leader : undefined;
   }
 
