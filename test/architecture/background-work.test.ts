@@ -64,7 +64,7 @@ const TIMERS = {
   "core/replication/membership/probe.ts": 1,
   "core/replication/node/applicants.ts": 2,
   "core/replication/node/membership-check.ts": 3,
-  "core/replication/node/release-check.ts": 1,
+  "core/replication/node/inbound-links.ts": 1,
   "core/storage/etcd/client.ts": 1,
   "core/watching/waiters.ts": 1,
   "core/worker/watching/cluster-snapshot.ts": 1,
