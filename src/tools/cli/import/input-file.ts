@@ -32,7 +32,7 @@ export interface InputFile {
   /** The offset after the byte-order mark and the lines of --skip-lines. */
   readonly start: number;
   readonly scratch: Scratch;
-  readonly entries: Entries;
+  readonly entries: { add(entry: FileEntry): void };
   /** Sentences about the parts of the file that are not imported, or not as one might expect. */
   readonly notes: Set<string>;
   readonly skipped: SkippedKeys;
@@ -42,11 +42,6 @@ export interface InputFile {
 /** Whether the user has named columns. Only then may the file have columns that are not used. */
 export function selectsColumns({ keyColumn, valueColumn, ttlColumn }: InputOptions): boolean {
   return [keyColumn, valueColumn, ttlColumn].some((name) => name !== undefined);
-}
-
-/** Where the readers put what they find. */
-interface Entries {
-  add(entry: FileEntry): void;
 }
 
 export interface FileEntry extends Omit<StoredEntry, "collection"> {

@@ -98,7 +98,7 @@ async function* chunksOf(fd: number): AsyncGenerator<Uint8Array> {
 const MAGIC_BYTES = 4;
 
 /** The first bytes identify the compression, as a pipe has no name. Plain input passes through. */
-export async function* decompressed(
+async function* decompressed(
   name: string,
   input: AsyncGenerator<Uint8Array>,
 ): AsyncGenerator<Uint8Array> {
