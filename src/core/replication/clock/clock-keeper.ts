@@ -7,6 +7,7 @@
 
 import { refusal } from "#base/errors.ts";
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
+import { hasOutrunReading, STEP_MS_MIN } from "../../contracts/protocol/clock-reading.ts";
 import type { ClockReading } from "../../contracts/protocol/group-record.ts";
 import { GroupClock } from "../../entries/group/group-clock.ts";
 import {
@@ -16,7 +17,7 @@ import {
 } from "../../entries/group/group-metadata.ts";
 import type { ClockHost } from "./host.ts";
 import { later } from "./reports.ts";
-import { hasOutrunReading, STEP_MS_MIN, UnixClock } from "./unix-clock.ts";
+import { UnixClock } from "./unix-clock.ts";
 
 /** `Date.now` rounds down, so a difference of two readings may be this much too large. */
 const RESOLUTION_MS = 1;

@@ -7,6 +7,7 @@
 
 import { maxOf } from "#base/structures/arrays.ts";
 import type { Downtime } from "../../contracts/interfaces/proposer.ts";
+import { STEP_MS_MIN } from "../../contracts/protocol/clock-reading.ts";
 import type { ClockReading } from "../../contracts/protocol/group-record.ts";
 import type { AnswerMessage } from "../../contracts/protocol/messages.ts";
 import type { GroupMetadata } from "../../entries/group/group-metadata.ts";
@@ -14,7 +15,7 @@ import { assertRule } from "../assert-rule.ts";
 import type { ClockKeeper } from "./clock-keeper.ts";
 import type { ClockHost } from "./host.ts";
 import { agreedTime, later, originOf } from "./reports.ts";
-import { STEP_MS_MIN, type UnixClock } from "./unix-clock.ts";
+import type { UnixClock } from "./unix-clock.ts";
 
 /**
  * How long a leader that accepts writes waits for a second clock report. This is longer than the 2

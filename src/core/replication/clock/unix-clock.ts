@@ -8,19 +8,12 @@
 
 import type { Clock } from "#base/clock.ts";
 import type { UnixClockView } from "../../contracts/interfaces/proposer.ts";
+import { NEW_ORIGIN_MS, STEP_MS_MIN } from "../../contracts/protocol/clock-reading.ts";
 import type { ClockReading } from "../../contracts/protocol/group-record.ts";
 import type { GroupMetadata } from "../../entries/group/group-metadata.ts";
 
-/**
- * The origin of a new data directory: the day before 1970, because stored times are unsigned. The
- * origin must not be 0, which stands for "no origin".
- */
-export const NEW_ORIGIN_MS = -86_400_000;
 /** The largest fraction that the monotonic clock may add to the wall clock's whole milliseconds. */
 const FRACTION_MS_MAX = 0.999;
-
-/** A jump of the wall clock by at least this much makes the leader store the clock at once. */
-export const STEP_MS_MIN = 100;
 
 interface UnixClockParts {
   readonly clock: Pick<Clock, "nowMs" | "timeOfDayMs">;
@@ -80,22 +73,6 @@ export class UnixClock implements UnixClockView {
   #wallMs(): number {
     return Math.floor(this.#parts.clock.timeOfDayMs()) - this.originMs;
   }
-}
-
-/**
- * Whether the group clock ran on while the stored reading was kept, and is still ahead of what that
- * reading implies. The reading may be from a wall clock that was ahead. A Unix clock would take its
- * origin from it, and so extend every TTL by that error.
- */
-export function hasOutrunReading(
-  { clockMs, originMs }: GroupMetadata,
-  stored: ClockReading | undefined,
-  timeOfDayMs: number,
-): boolean {
-  // A leader that keeps its reading stores no origin.
-  if (stored === undefined || originMs !== undefined) return false;
-  const elapsedMs = Math.max(0, timeOfDayMs - stored.timeOfDayMs);
-  return clockMs - (stored.clockMs + elapsedMs) >= STEP_MS_MIN;
 }
 
 /**

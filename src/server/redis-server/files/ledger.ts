@@ -9,56 +9,16 @@ import { attempt } from "#base/attempt.ts";
 import { invariant } from "#base/invariant.ts";
 import { UsageError } from "#base/process/exit-code.ts";
 import type { FilesLost } from "#core/contracts/interfaces/storage.ts";
-import type { Dialect } from "../../redis-files/records.ts";
 import { MARKS, removeMarks } from "../../serving/marks.ts";
 import { disk, ignoreFullDisk, isDiskFull } from "./disk.ts";
 import { FORMATS, type Format, type Found } from "./found.ts";
+import type { Contents } from "./ledger-contents.ts";
 import { Marking } from "./marking.ts";
 import { fromOldLedger, type OldContents } from "./old-ledger.ts";
 
 const LEDGER_FILE = "kvnode.ledger";
 /** A disk writes this much either whole or not at all. */
 const SECTOR_BYTES = 512;
-
-export interface Contents {
-  readonly version: 2;
-  readonly dialect: Dialect;
-  /** An RDB version that the original Redis, the writer of the loaded files, can read. */
-  readonly loadedVersion?: number | undefined;
-  /** Only from earlier releases: the Unix time at which the group clock read 0, for a migration. */
-  readonly originMs?: number | undefined;
-  /** The checksums of the files that kvnode has loaded or written. */
-  readonly own: readonly string[];
-  /** The formats whose mark ("these files have every write") may be trusted. The default is all. */
-  readonly complete?: readonly Format[];
-  /**
-   * The ID of the node's last run. `sequence` is that of the newest write in the run's last save.
-   */
-  readonly run?: string;
-  readonly sequence?: number;
-  /** Whether the last run ignored append-only files that another program had written. */
-  readonly ignoresAof?: boolean;
-  /** Whether the node has been a member of a group since it last started alone. */
-  readonly wasMember?: boolean;
-  /**
-   * Whether the load that created this directory had no files to read, or only files that kvnode
-   * had seen before.
-   */
-  readonly isReload?: boolean;
-  /** Whether an earlier run, such as one of release 0.8, synced each write before its reply. */
-  readonly syncsEachWrite?: boolean | undefined;
-  readonly saving?: Saving | undefined;
-}
-
-/** A save that may have begun to rename its temporary files, recorded for crash recovery. */
-interface Saving {
-  readonly formats: readonly Format[];
-  /** The checksums that the save has added. */
-  readonly added: readonly string[];
-  /** The manifest, and the files that its old or new version lists, relative to `dir`. */
-  readonly manifest: string;
-  readonly paths: readonly string[];
-}
 
 export class Ledger {
   contents: Contents;

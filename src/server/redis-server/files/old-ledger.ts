@@ -1,5 +1,5 @@
 /** Converts a ledger of version 1, which release 0.8 wrote. The next update stores the result. */
-import type { Contents } from "./ledger.ts";
+import type { Contents } from "./ledger-contents.ts";
 
 export interface OldContents extends Omit<Contents, "version"> {
   readonly version: 1;

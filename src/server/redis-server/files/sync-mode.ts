@@ -1,6 +1,6 @@
 /** Chooses the `appendfsync` with which a single node starts, and explains it for the log. */
 import type { AppendFsync, FileSettings } from "../file-settings.ts";
-import type { Contents } from "./ledger.ts";
+import type { Contents } from "./ledger-contents.ts";
 
 interface Choice {
   readonly appendfsync: AppendFsync;
