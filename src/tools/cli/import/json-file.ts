@@ -29,6 +29,9 @@ const DEPTH_MAX = 2 * MAX_NESTING;
 /** How many members of a large object `outline` keeps, at the top and below it. */
 const OUTLINED_MEMBERS = { top: 100, nested: 16 };
 
+/** The tokenizer skips a byte-order mark until it has read a literal, but JSON.parse does not. */
+const PRELUDE = "null ";
+
 /** An array or object whose end the parser has not reached. */
 interface Open {
   readonly isArray: boolean;
@@ -52,14 +55,14 @@ export class JsonFile {
     const tokenizer = new Tokenizer({ stringBufferSize: SMALL_BYTES_MAX });
     // It only checks the grammar, so it is not given the tokens' values.
     const grammar = new TokenParser({ paths: [], keepStack: false });
+    tokenizer.onToken = () => {};
+    tokenizer.write(PRELUDE);
     tokenizer.onToken = ({ token, offset }) => {
       grammar.write({ token, value: "" });
-      index.add(token, range.start + offset - 1);
+      index.add(token, range.start + offset - PRELUDE.length);
     };
     let end = range.start;
     try {
-      // The space keeps the tokenizer from accepting a byte-order mark.
-      tokenizer.write(" ");
       for (const bytes of this.#text.chunks(range)) {
         end += bytes.length;
         tokenizer.write(bytes);

@@ -203,6 +203,7 @@ test.each([
   ["line 2: invalid JSON: unexpected end", '{"key":"b","value":"ab'],
   ["line 2: invalid JSON: unexpected end", '{"key":"b","value":12'],
   ["line 2: invalid JSON: trailing comma", '{"key":"b","value":1},'],
+  ["line 2: invalid JSON: invisible character U+FEFF", '\ufeff{"key":"b","value":1}'],
   ['line 2: expected either the field "value"', '{"key":"b"}'],
   ['line 2: the field "value" appears twice', '{"key":"b","value":1,"value":2}'],
   ['line 2: the ttl "[30]" is not', '{"key":"b","value":1,"ttl":[30]}'],
