@@ -71,3 +71,14 @@ test.if(isAvailable).each([
   const { body } = await call("GET", `${node.url}/kv/hash`);
   expect(body.members).toEqual([{ field: "f", value: "v", ttl: expect.any(String) }]);
 });
+
+test.if(isAvailable)(
+  "a put of the previous command line can be retried with this one",
+  async () => {
+    const node = await startSingle(KVNODE_COMMAND);
+    const args = ["put", "a", "1", "--if-absent", "--idempotency-key", "once", "--node", node.url];
+    const first = await runKvnode(args, { command: commandOf(PREVIOUS) });
+    expect(first.code).toBe(0);
+    expect(await runKvnode(args)).toMatchObject({ code: 0, stdout: first.stdout });
+  },
+);

@@ -91,7 +91,9 @@ async function bodyOf(value: string, options: PutOptions) {
   }
   const typed = input === undefined ? value : textOf(input, nameOfInput(value));
   const text = toJsonText(typed, options);
-  const expiry = options.ttl === undefined ? "" : `,"ttl":"${ttlText(options.ttl)}"`;
+  // `"ttl":null` is part of a request's fingerprint, which must survive an upgrade of this command.
+  const hasTtlField = (options.ttl ?? options.idempotencyKey) !== undefined;
+  const expiry = hasTtlField ? `,"ttl":${JSON.stringify(ttlText(options.ttl) ?? null)}` : "";
   const body = `{"value":${text}${expiry}}`;
   return { body, shown: printable(text.length > 60 ? `${text.slice(0, 60)}…` : text) };
 }
