@@ -114,17 +114,19 @@ export function patientClusterOf(controllerEnv: Env = {}): Fleet {
 export const PATIENT_FAILOVER = { ...PATIENT, FAILOVER_TIMEOUT: "3s" };
 
 /** Between them, these have every kind of directory. */
-export const DEPLOYMENTS: readonly (readonly [string, () => Fleet])[] = [
-  ["redis-server with an RDB file", () => underRedisServer(singleOf(PATIENT), "no")],
-  ["redis-server with append-only files", () => underRedisServer(singleOf(PATIENT), "yes")],
-  ["a single node", () => singleOf(PATIENT)],
-  ["a leader and its followers", () => groupOf("on disk", { ...PATIENT, WRITE_QUORUM: "1" })],
-  [
-    "members under redis-server",
-    () => underRedisServer(failoverGroupOf("on disk", PATIENT_FAILOVER), "yes"),
-  ],
-  ["workers and their controller", () => patientClusterOf()],
-];
+export const DEPLOYMENTS = {
+  "redis-server with an RDB file": () => underRedisServer(singleOf(PATIENT), "no"),
+  "redis-server with append-only files": () => underRedisServer(singleOf(PATIENT), "yes"),
+  "a single node": () => singleOf(PATIENT),
+  "a leader and its followers": () => groupOf("on disk", { ...PATIENT, WRITE_QUORUM: "1" }),
+  "members under redis-server": () =>
+    underRedisServer(failoverGroupOf("on disk", PATIENT_FAILOVER), "yes"),
+  "workers and their controller": () => patientClusterOf(),
+} as const;
+
+export type Deployment = keyof typeof DEPLOYMENTS;
+
+export const EVERY_DEPLOYMENT = Object.keys(DEPLOYMENTS) as Deployment[];
 
 function addressesOf(places: readonly Place[]): string {
   return places.map(({ url }) => new URL(url).host).join();

@@ -127,6 +127,7 @@ describe.if(isAvailable && hasPrivateVolumes())("a full disk at the first start"
       await fleet.killAll();
       const putBack = saveDirectories([volume.outsidePath]);
       const command = volume.enter(KVNODE_COMMAND);
+      let refusals = 0;
       for (const roomKib of ROOMS_KIB) {
         await fleet.killAll();
         putBack();
@@ -134,6 +135,7 @@ describe.if(isAvailable && hasPrivateVolumes())("a full disk at the first start"
         fleet.start(place, command);
         const end = await endBefore("/status", fleet, place);
         if (end !== undefined) {
+          refusals++;
           expect(end.code, end.stderr).toBeOneOf([2, 75]);
           expect(end.stderr).toMatch(/\bfree\b/i);
         }
@@ -144,6 +146,7 @@ describe.if(isAvailable && hasPrivateVolumes())("a full disk at the first start"
         await contents.checkListing(fleet);
       }
       await contents.check(fleet);
+      expect(refusals).toBeGreaterThan(0);
     },
   );
 });

@@ -98,7 +98,7 @@ describe.if(isAvailable)("a rolling upgrade is refused with advice that loses no
   );
 
   // Release 0.1 has no failover.
-  test.each(byTier<Version[]>({ all: ["0.9"], long: OLDER.slice(1) }))(
+  test.if(LONG_SUITE).each(OLDER.slice(1))(
     "in a group of %s whose upgraded majority goes on without the old leader",
     async (version) => {
       const fleet = fleetFor("group", version);

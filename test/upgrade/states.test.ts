@@ -8,6 +8,8 @@ import { byTier, LONG_SUITE } from "../support/runner/tier.ts";
 import { Contents } from "./contents.ts";
 import {
   DEPLOYMENTS,
+  type Deployment,
+  EVERY_DEPLOYMENT,
   failoverGroupOf,
   newDirectory,
   PATIENT_FAILOVER,
@@ -66,24 +68,30 @@ async function stop(fleet: Fleet, release: Release, signal: NodeJS.Signals): Pro
 }
 
 describe.if(isAvailable)("every state survives", () => {
-  const cases = byTier({
-    all: DEPLOYMENTS.map(([name, fleetOf], at) => {
-      return [name, PREVIOUS, at % 2 ? "SIGKILL" : "SIGTERM", fleetOf] as const;
-    }),
-    long: DEPLOYMENTS.flatMap(([name, fleetOf]) =>
-      VERSIONS.flatMap((version) => SIGNALS.map((it) => [name, version, it, fleetOf] as const)),
+  const cases = byTier<[Deployment, Version, NodeJS.Signals][]>({
+    all: [
+      ["redis-server with an RDB file", PREVIOUS, "SIGTERM"],
+      ["members under redis-server", PREVIOUS, "SIGTERM"],
+      ["workers and their controller", PREVIOUS, "SIGKILL"],
+    ],
+    long: EVERY_DEPLOYMENT.flatMap((name) =>
+      VERSIONS.flatMap((version) =>
+        SIGNALS.map((signal): [Deployment, Version, NodeJS.Signals] => [name, version, signal]),
+      ),
     ),
   });
 
   test.each(cases)(
     "in the directories of %s, from %s after %s",
-    (_, version, signal, fleetOf) => follow([version], signal, fleetOf()),
+    (name, version, signal) => follow([version], signal, DEPLOYMENTS[name]()),
     UPGRADE_MS,
   );
 
-  test.each(byTier({ all: DEPLOYMENTS.slice(1, 2), long: [...DEPLOYMENTS] }))(
+  test.each(
+    byTier<Deployment[]>({ all: ["redis-server with append-only files"], long: EVERY_DEPLOYMENT }),
+  )(
     "in the directories of %s, through several releases",
-    (_, fleetOf) => follow(VERSIONS, "SIGKILL", fleetOf()),
+    (name) => follow(VERSIONS, "SIGKILL", DEPLOYMENTS[name]()),
     UPGRADE_MS,
   );
 

@@ -12,12 +12,13 @@ import { byTier, LONG_SUITE } from "../support/runner/tier.ts";
 import { Contents } from "./contents.ts";
 import {
   DEPLOYMENTS,
+  type Deployment,
+  EVERY_DEPLOYMENT,
   newDirectory,
   patientClusterOf,
   SIGNALS,
   singleOf,
   UPGRADE_MS,
-  underRedisServer,
   useFleets,
 } from "./deployments.ts";
 import type { Fleet, Place } from "./fleet.ts";
@@ -39,19 +40,13 @@ async function fill(fleet: Fleet, stages: Stages): Promise<Place> {
 }
 
 describe.if(isAvailable)("the way back to the last release is open", () => {
-  const sources = byTier<[string, () => Fleet][]>({
-    all: [["a single node", () => singleOf(PATIENT)]],
-    long: [
-      ["a single node", () => singleOf(PATIENT)],
-      ["a cluster", () => patientClusterOf()],
-    ],
-  });
+  const sources: Deployment[] = ["a single node", "workers and their controller"];
 
-  test.each(sources)(
+  test.each(byTier({ all: sources.slice(0, 1), long: sources }))(
     "through a backup or an export of %s",
-    async (_, fleetOf) => {
+    async (deployment) => {
       await using stages = await Stages.start();
-      const source = await fill(fleetOf(), stages);
+      const source = await fill(DEPLOYMENTS[deployment](), stages);
 
       /** Copies the whole store, or the parts that these flags select. */
       const copy = async (
@@ -76,24 +71,30 @@ describe.if(isAvailable)("the way back to the last release is open", () => {
       };
       await copy(["backup", "restore"], "data.kvbackup");
       await copy(["export", "import"], "dump.rdb");
+      if (!LONG_SUITE) return;
       const databases = (await stages.databases()).map((number) => ["--db", number]);
       await copy(["export", "import"], "data.jsonl", databases);
     },
     UPGRADE_MS,
   );
 
-  test.each([
-    ["an RDB file", "no"],
-    ["append-only files", "yes"],
-  ] as const)("through %s that redis-server wrote at its stop", async (_, appendonly) => {
-    const fleet = underRedisServer(singleOf(PATIENT), appendonly);
-    await using stages = await Stages.start();
-    const place = await fill(fleet, stages);
-    await fleet.stopAll("SIGTERM");
-    renameSync(join(directoryOf(place), "kvnode-data"), join(newDirectory(), "kvnode-data"));
-    await fleet.startAll(commandOf(PREVIOUS));
-    await stages.check(fleet);
-  });
+  const servers: Deployment[] = [
+    "redis-server with an RDB file",
+    "redis-server with append-only files",
+  ];
+
+  test.each(byTier({ all: servers.slice(0, 1), long: servers }))(
+    "through the last save of %s",
+    async (deployment) => {
+      const fleet = DEPLOYMENTS[deployment]();
+      await using stages = await Stages.start();
+      const place = await fill(fleet, stages);
+      await fleet.stopAll("SIGTERM");
+      renameSync(join(directoryOf(place), "kvnode-data"), join(newDirectory(), "kvnode-data"));
+      await fleet.startAll(commandOf(PREVIOUS));
+      await stages.check(fleet);
+    },
+  );
 });
 
 /** These hold no data of their own, or count with their database. */
@@ -144,13 +145,20 @@ async function expectRefused(fleet: Fleet, creator: Release): Promise<void> {
 
 describe.if(isAvailable)("the last release refuses, and leaves untouched,", () => {
   const CREATORS: Release[] = [PREVIOUS, "this build"];
-  const cases = DEPLOYMENTS.flatMap(([name, fleetOf], at) => {
-    const creators = byTier({ all: [CREATORS[at % 2] as Release], long: CREATORS });
-    return creators.map((creator) => [name, creator, fleetOf] as const);
+  const cases = byTier<[Deployment, Release][]>({
+    all: [
+      ["redis-server with append-only files", PREVIOUS],
+      ["a single node", "this build"],
+      ["a leader and its followers", "this build"],
+      ["workers and their controller", PREVIOUS],
+    ],
+    long: EVERY_DEPLOYMENT.flatMap((name) =>
+      CREATORS.map((creator): [Deployment, Release] => [name, creator]),
+    ),
   });
 
-  test.each(cases)("the directories of %s that %s has created", (_, creator, fleetOf) =>
-    expectRefused(fleetOf(), creator),
+  test.each(cases)("the directories of %s that %s has created", (name, creator) =>
+    expectRefused(DEPLOYMENTS[name](), creator),
   );
 
   test.if(LONG_SUITE && HAS_ETCD).each(CREATORS)(
