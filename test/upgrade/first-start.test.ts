@@ -72,7 +72,7 @@ async function endBefore(path: string, fleet: Fleet, place: Place): Promise<Fini
 }
 
 describe.if(isAvailable && canTrace)("a kill at each step of the first start loses nothing", () => {
-  test.each(byTier({ all: [single("0.2"), server(PREVIOUS)], long: [...SINGLES, ...OTHERS] }))(
+  test.each(byTier({ all: [single("0.2")], long: [...SINGLES, ...OTHERS] }))(
     "at %s of %s",
     async (_, version, id, fleetOf) => {
       const fleet = fleetOf();
