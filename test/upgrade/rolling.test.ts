@@ -32,13 +32,18 @@ const isAvailable = useReleases([PREVIOUS]);
 
 describe.if(isAvailable)("a rolling upgrade from the last release, with the way back,", () => {
   // A designated leader without a directory would come back empty.
-  test.each(byTier<Order[]>({ all: ["leader last"], long: ["leader first", "leader last"] }))(
+  test.if(LONG_SUITE).each<Order>(["leader first", "leader last"])(
     "of a group on disk with a designated leader, %s",
     (order) => new RollingUpgrade(groupOf("on disk")).run(order),
     UPGRADE_MS,
   );
 
-  test.each(byTier<Case[]>({ all: [["in memory", "leader first"]], long: EVERY_CASE }))(
+  const groups: Case[] = [
+    ["on disk", "leader last"],
+    ["in memory", "leader first"],
+  ];
+
+  test.each(byTier({ all: groups, long: EVERY_CASE }))(
     "of a group %s with automatic failover, %s",
     (storage, order) => new RollingUpgrade(failoverGroupOf(storage, PATIENT_FAILOVER)).run(order),
     UPGRADE_MS,
