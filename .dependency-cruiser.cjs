@@ -271,7 +271,7 @@ module.exports = {
         // The payloads of DUMP and RESTORE.
         inside("redis-files"),
         // Scripts and the commands on collections are functions over the view.
-        "^src/core/engine/(view|work|key-events|flush/flush)\\.ts$",
+        "^src/core/engine/(view|open-batch|interpreter|work|key-events|flush/flush)\\.ts$",
         ...OUTSIDE,
       ],
       toTypes: ["^src/server/config/settings\\.ts$"],
