@@ -205,6 +205,7 @@ export const EXTENDED = [
   "test/unit/core/storage/copies.test.ts",
   "test/unit/core/storage/deferred-syncs.test.ts",
   "test/unit/core/storage/image.test.ts",
+  "test/unit/core/storage/migration-faults.test.ts",
   "test/unit/core/storage/power-cut.test.ts",
   "test/unit/core/storage/snapshot-files.test.ts",
   "test/unit/server/redis-files/compression.test.ts",
