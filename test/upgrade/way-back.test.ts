@@ -161,11 +161,16 @@ describe.if(isAvailable)("the last release refuses, and leaves untouched,", () =
     expectRefused(DEPLOYMENTS[name](), creator),
   );
 
-  test.if(LONG_SUITE && HAS_ETCD).each(CREATORS)(
-    "the state in etcd that %s has created",
-    async (creator) => {
-      await using etcd = await startEtcd(newDirectory());
-      await expectRefused(patientClusterOf({ CONTROLLER_STORE: etcd.url }), creator);
-    },
-  );
+  test.if(LONG_SUITE && HAS_ETCD)("a controller's state in etcd", async () => {
+    await using etcd = await startEtcd(newDirectory());
+    const fleet = patientClusterOf({ CONTROLLER_STORE: etcd.url });
+    const controller = fleet.place("controller");
+    await fleet.open(KVNODE_COMMAND);
+    await fleet.keepingCluster(async () => {
+      await fleet.end(controller);
+      await fleet.start(controller, commandOf(PREVIOUS)).untilPrinted("A newer kvnode wrote");
+      expect((await fetch(`${controller.url}/ready`)).ok).toBe(false);
+      await fleet.restart(controller, KVNODE_COMMAND, { waits: false });
+    });
+  });
 });
