@@ -120,9 +120,7 @@ export class MembershipCheck {
     } else {
       return;
     }
-    const isAwaited = (peer: Peer) => !peer.answered && clock.nowMs() - peer.heardAtMs < LISTEN_MS;
-    const isOver = () => isFound() || !this.#peers.values().some(isAwaited);
-    await poll(clock, isOver, { timeoutMs: ANSWERS_MS_MAX });
+    await poll(clock, () => isFound() || !this.#awaitsReply(), { timeoutMs: ANSWERS_MS_MAX });
   }
 
   stop(): void {
@@ -141,7 +139,9 @@ export class MembershipCheck {
     if (isLed || (roster.removed && !node.asksToJoin && declined === undefined)) {
       this.#ledAtMs = clock.nowMs();
       this.#dialAtMs = clock.nowMs() + DIAL_AFTER_MS;
-      this.#hangUp();
+      // A stranger dials only once, and its reply may show that this node leads a second group.
+      const mayBeSecond = leader !== undefined && roster.recorded === undefined;
+      if (!mayBeSecond || !this.#awaitsReply()) this.#hangUp();
       sightings.clear();
       return;
     }
@@ -164,6 +164,11 @@ export class MembershipCheck {
     if (hasMoved(stored, node.settings.address)) this.#dialNew([stored]);
     if (this.#listing === "dialed") this.#warnIfUnlisted();
     this.#listing = this.#listing === "undialed" ? "dialed" : "checked";
+  }
+
+  #awaitsReply(): boolean {
+    const sinceMs = this.#parts.clock.nowMs() - LISTEN_MS;
+    return this.#peers.values().some(({ answered, heardAtMs }) => !answered && heardAtMs > sinceMs);
   }
 
   /** A leader that keeps contacting this node in vain. Its reply shows what is wrong. */

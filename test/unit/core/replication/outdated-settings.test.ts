@@ -145,6 +145,20 @@ describe("the empty first node of a group that has grown from it", () => {
     expect(group.leader.service.readLocal("lost")?.value).toBe("1");
   });
 
+  test("stops taking writes even if a member's reply is slow", async () => {
+    const { group, others, restart } = await grown(undefined);
+    group.leader.stop();
+    group.network.stall(ADDRESS);
+    await restart();
+    await group.outcome(group.write("lost", "1"));
+    for (const { settings } of others) group.network.stall(settings.address);
+    group.network.resume(ADDRESS);
+    await group.clock.advance(2_500);
+    for (const { settings } of others) group.network.resume(settings.address);
+    await group.clock.advance(6_000);
+    expect(group.leader.node.standing.kind).toBe("second group");
+  });
+
   test("is not stopped by an unrelated group that lists it by mistake", async () => {
     const { group, restart } = await grown(undefined);
     for (const member of group.all) member.stop();
