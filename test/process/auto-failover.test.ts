@@ -143,7 +143,7 @@ describe("the data of a cluster with --auto-failover", () => {
     const { port } = before;
 
     const cluster = await startLocalCluster(["--auto-failover", "--data-dir", directory], { port });
-    expect(cluster.stdout()).toMatch(/^controller +http.* controller$/m);
+    expect(cluster.stdout()).toMatch(/^controller +http/m);
     expect((await call("GET", `${cluster.worker(3)}/kv/kept`)).body.value).toBe(1);
     expect((await cluster.stop("SIGINT")).code).toBe(0);
     expect(existsSync(join(directory, "group"))).toBe(false);

@@ -54,6 +54,8 @@ export function forgottenTombstone(stage: Stage): void {
 
 /** Node 0 copies node 1's state in three pages. A write before the last is not in its state yet. */
 export function halfWayThere(stage: Stage): void {
+  // A leader without any write reports positions at once, which could show the bug too early.
+  stage.until("the first write is acknowledged", stage.ask(0, "write", "k0"));
   const apart = stage.cut([0], [1, 2]);
   stage.promote(1);
   stage.until("1 leads", () => stage.isFollowed(1, [2]));
