@@ -74,7 +74,7 @@ test("data that does not fit stops the start, until the policy allows dropping i
   expect(await node.ask(`SET new ${VALUE}`)).toBe("OK");
 });
 
-test("hundreds of members are loaded packed and in order, unless a field has a TTL", async () => {
+test("hundreds of members are loaded packed and in order, also if a field has a TTL", async () => {
   const names = times(300, (at) => `m${300 - at}`);
   const members = names.map((name) => ({ name, value: "1" }));
   const rdb = toRdb(["saved", "timed"].map((key) => ({ ...hash(key, 0), members })));
@@ -83,12 +83,10 @@ test("hundreds of members are loaded packed and in order, unless a field has a T
     `HPEXPIREAT timed ${LATER_MS} FIELDS 1 m1`,
   ];
   await using node = await start(directoryWith(rdb, commands), APPEND_ONLY);
-  for (const key of ["saved", "logged"]) {
+  for (const key of ["saved", "logged", "timed"]) {
     expect(await node.ask(`HKEYS ${key}`)).toEqual(names);
     expect(await node.ask(`MEMORY USAGE ${key}`)).toBeLessThan(3_000);
   }
-  expect(await node.ask("HLEN timed")).toBe(300);
-  expect(await node.ask("MEMORY USAGE timed")).toBeGreaterThan(20_000);
 });
 
 test("only a value that remains meets the limit, and the advice loads it", async () => {
