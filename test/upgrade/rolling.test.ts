@@ -38,23 +38,13 @@ describe.if(isAvailable)("a rolling upgrade from the last release, with the way 
     UPGRADE_MS,
   );
 
-  const groups: Case[] = [
-    ["on disk", "leader last"],
-    ["in memory", "leader first"],
-  ];
-
-  test.each(byTier({ all: groups, long: EVERY_CASE }))(
+  test.each(byTier<Case[]>({ all: [["on disk", "leader last"]], long: EVERY_CASE }))(
     "of a group %s with automatic failover, %s",
     (storage, order) => new RollingUpgrade(failoverGroupOf(storage, PATIENT_FAILOVER)).run(order),
     UPGRADE_MS,
   );
 
-  const clusters: Case[] = [
-    ["on disk", "leader first"],
-    ["in memory", "leader last"],
-  ];
-
-  test.each(byTier({ all: clusters, long: EVERY_CASE }))(
+  test.each(byTier<Case[]>({ all: [["on disk", "leader first"]], long: EVERY_CASE }))(
     "of a cluster %s, with the controller as the %s",
     (storage, order) => new RollingUpgrade(clusterOf(storage)).run(order),
     UPGRADE_MS,

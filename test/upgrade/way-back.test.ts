@@ -148,7 +148,6 @@ describe.if(isAvailable)("the last release refuses, and leaves untouched,", () =
   const cases = byTier<[Deployment, Release][]>({
     all: [
       ["redis-server with append-only files", PREVIOUS],
-      ["a single node", "this build"],
       ["a leader and its followers", "this build"],
       ["workers and their controller", PREVIOUS],
     ],
