@@ -104,6 +104,20 @@ export function withErrors({ type, expiresAtMs, value }: DumpedKey, errorMs = CL
   return { type, expiresAtMs: near(expiresAtMs, errorMs), value: near(value, errorsMs[type] ?? 0) };
 }
 
+declare module "bun:test" {
+  interface AsymmetricMatchers {
+    toBeNear(expected: number, error: number): unknown;
+  }
+}
+
+// `closeTo` takes only a whole number of digits, which would turn an error of 120 s into 50 s.
+expect.extend({
+  toBeNear: (actual: unknown, expected: number, error: number) => ({
+    pass: typeof actual === "number" && Math.abs(actual - expected) < error,
+    message: () => `expected ${actual} to be within ${error} of ${expected}`,
+  }),
+});
+
 /** Replaces each Unix time in the value with a matcher. */
 // biome-ignore lint/suspicious/noExplicitAny: a matcher stands for a value of any type.
 function near(value: unknown, errorMs: number): any {
@@ -113,5 +127,5 @@ function near(value: unknown, errorMs: number): any {
     return Object.fromEntries(Object.entries(value).map(([name, it]) => [name, near(it, errorMs)]));
   }
   const isTime = typeof value === "number" && value > 1e12;
-  return isTime ? expect.closeTo(value, -Math.log10(2 * errorMs)) : value;
+  return isTime ? expect.toBeNear(value, errorMs) : value;
 }
