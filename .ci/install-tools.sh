@@ -5,13 +5,15 @@ debian_packages=(
   chromium curl etcd-client etcd-server faketime firefox-esr gcc iproute2 nftables openssl
   php-cli php-predis php-redis php-symfony-event-dispatcher php-symfony-redis-messenger
   php-symfony-service-contracts procps prometheus prometheus-redis-exporter python3-redis
-  redis-server ruby-activesupport ruby-redis ruby-sidekiq spin strace systemd tini zip zsh zstd
+  redis-server ruby-activesupport ruby-redis ruby-sidekiq spin systemd tini zip zsh zstd
 )
 tools_for="${1:-test:long}"
 # Only test/deploy and test/package/processors.test.ts need these, and they are in the long tier.
 [ "$tools_for" != test:long ] || debian_packages+=(haproxy libc6-arm64-cross qemu-user)
 # The same holds for test/process/power-cuts.
 [ "$tools_for" != test:long ] || debian_packages+=(btrfs-progs e2fsprogs xfsprogs)
+# And for the kills in test/upgrade/first-start.test.ts.
+[ "$tools_for" = test:all ] || debian_packages+=(strace)
 
 install_debian_packages() {
   local missing=() as_root=(env) package

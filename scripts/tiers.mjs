@@ -147,6 +147,7 @@ export const EXTENDED = [
   "test/process/follow/follow.test.ts",
   "test/process/follow/load.test.ts",
   "test/process/follow/switch.test.ts",
+  "test/process/import-memory.test.ts",
   "test/process/limits.test.ts",
   "test/process/loading.test.ts",
   "test/process/long-absence.test.ts",

@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { KVNODE_COMMAND, runKvnode } from "../support/processes/kvnode-process.ts";
 import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
+import { byTier } from "../support/runner/tier.ts";
 
 const newDirectory = temporaryDirectories();
 
@@ -71,7 +72,9 @@ async function peakMib(path: string, isPiped: boolean): Promise<number> {
 }
 
 test.each([
-  ...Object.keys(SHAPES).map((name) => [name, "as a file"] as const),
+  ...byTier({ all: ["CSV", "a listing"], long: Object.keys(SHAPES) }).map(
+    (name) => [name, "as a file"] as const,
+  ),
   ["JSON Lines", "gzipped on the standard input"] as const,
 ])("%s, %s", async (name, how) => {
   const path = join(newDirectory(), "input");

@@ -9,12 +9,12 @@ import { byTier } from "../support/runner/tier.ts";
 import { Contents } from "./contents.ts";
 import { newDirectory, singleOf, useFleets } from "./deployments.ts";
 import type { Place } from "./fleet.ts";
-import { runCli, since, useReleases } from "./releases.ts";
+import { PREVIOUS, runCli, since, useReleases } from "./releases.ts";
 import { checkRestored, expectConsumable } from "./samples.ts";
 import { withErrors } from "./stages.ts";
 
-/** Release 0.1 has neither command. */
-const VERSIONS = since("0.2");
+/** Each push has one release for each backup format. Release 0.1 has neither command. */
+const VERSIONS = byTier<Version[]>({ all: ["0.2", "0.4", "0.6", PREVIOUS], long: since("0.2") });
 
 /** A table has no collections, so these values have a prefix of their own. */
 const CELLS = ['a "quoted", text\n', "=1+1", "007", "tab\tand é", "", 1.5, { list: [1, null] }];

@@ -8,7 +8,7 @@ import { times } from "../redis/wire.ts";
 import { hasPrivateVolumes, PrivateVolume } from "../support/faults/private-volume.ts";
 import { type Finished, KVNODE_COMMAND } from "../support/processes/kvnode-process.ts";
 import { has, hasLinux, succeeds } from "../support/runner/needs.ts";
-import { byTier } from "../support/runner/tier.ts";
+import { byTier, LONG_SUITE } from "../support/runner/tier.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
 import { Contents } from "./contents.ts";
 import {
@@ -49,7 +49,8 @@ const ROOMS_KIB = byTier({ all: [0, 64, 512], long: [0, 4, 16, 32, 64, 128, 256,
 useFleets();
 
 const isAvailable = useReleases(VERSIONS);
-const canTrace = hasLinux("strace") && has("strace", succeeds("strace", "--trace=none", "true"));
+const canTrace =
+  LONG_SUITE && hasLinux("strace") && has("strace", succeeds("strace", "--trace=none", "true"));
 
 /** Copies the directories, and returns a function that puts their files back. */
 function saveDirectories(directories: readonly string[]): () => void {
@@ -72,7 +73,7 @@ async function endBefore(path: string, fleet: Fleet, place: Place): Promise<Fini
 }
 
 describe.if(isAvailable && canTrace)("a kill at each step of the first start loses nothing", () => {
-  test.each(byTier({ all: [single("0.2")], long: [...SINGLES, ...OTHERS] }))(
+  test.each([...SINGLES, ...OTHERS])(
     "at %s of %s",
     async (_, version, id, fleetOf) => {
       const fleet = fleetOf();
