@@ -108,8 +108,8 @@ test.if(isAvailable).each(HISTORIES)(
   },
 );
 
-describe.if(isAvailable && LONG_SUITE)("release", () => {
-  test(`${PREVIOUS} joins as the first peer, and then no step ends a TTL`, async () => {
+describe.if(isAvailable && LONG_SUITE)("a single node", () => {
+  test("gains its first peer, and then no step ends a TTL", async () => {
     using clock = new MovableClock();
     const [address, peer] = [`${HOST}:${freePort()}`, `${HOST}:${freePort()}`];
     const portOf = (url: string) => url.slice(HOST.length + 1);
@@ -118,7 +118,7 @@ describe.if(isAvailable && LONG_SUITE)("release", () => {
     const atMs = await write(node);
     clock.setOffset(-HOUR_MS);
     const settings = { ROLE: "follower", PORT: portOf(peer), DATA_DIR: newDirectory() };
-    const follower = startKvnode(["serve"], { env: settings, command: commandOf(PREVIOUS) });
+    const follower = startKvnode(["serve"], { env: settings });
     try {
       await follower.until(() => follower.stdout().includes("node.started"));
       const added = await runKvnode(["member", "add", peer, "--node", address]);

@@ -33,7 +33,7 @@ export class RollingUpgrade {
   #writers: Writer[] = [];
   /** The script that was loaded before the upgrade. */
   #sha: string | undefined;
-  /** The node that is being restarted, which gets no requests. */
+  /** The node that is being restarted or deposed, which gets no requests. */
   #away: Place | undefined;
 
   constructor(fleet: Fleet) {
@@ -119,9 +119,11 @@ export class RollingUpgrade {
 
   async #lead(place: Place): Promise<void> {
     if (!this.#hasFailover) return;
-    this.#hurryWriters();
+    // A promotion is no handover: the deposed leader can't tell its own clients their outcomes.
+    await this.#takeAway(await this.#fleet.leader());
     await promote(place);
     expect(await this.#fleet.leader()).toBe(place);
+    this.#away = undefined;
     await checkTimedHashes(this.#nodes, this.#hashes);
   }
 
