@@ -6,6 +6,7 @@
 import { existsSync, statSync } from "node:fs";
 import { dirname, relative, resolve, sep } from "node:path";
 import { attempt } from "#base/attempt.ts";
+import { IN_MEMORY } from "#base/process/data-names.ts";
 import { trimAll, withoutQuotes } from "./clean-value.ts";
 import { type Environment, NotAllowed } from "./setting.ts";
 
@@ -51,7 +52,7 @@ export function parseDirectory(text: string, env: Environment): string {
   if (path === "") throw new NotAllowed("it is empty: give it a value or leave it unset");
   if (NO_PATH.test(path) || NO_DIRECTORY.test(path)) {
     throw new NotAllowed(
-      "it would create a directory with that name: leave it unset, or write " +
+      `it would create a directory with that name: write ${IN_MEMORY} to run in memory, or ` +
         `${resolve(path)} if you want that directory`,
     );
   }
@@ -76,7 +77,7 @@ export function refuseComment(path: string): string {
 }
 
 /** Removes enclosing quotes, and a comment after them, which can't be part of the name. */
-function unquote(text: string): string {
+export function unquote(text: string): string {
   const quoted = /^((["'])[^"']*\2)\s+#/.exec(text)?.[1];
   return trimAll(withoutQuotes(quoted ?? text));
 }

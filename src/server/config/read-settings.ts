@@ -3,6 +3,7 @@
  * their combination. Flags take precedence over the environment.
  */
 
+import { IN_MEMORY } from "#base/process/data-names.ts";
 import { named } from "#base/text/terms.ts";
 import { defaultAddress, whyMisleading } from "./address.ts";
 import { cleanValue, suspiciousCharacterHint, trimAll } from "./clean-value.ts";
@@ -119,9 +120,10 @@ function configuredPeers(settings: Settings): readonly string[] {
   return settings.role === "controller" ? settings.workers : settings.followers;
 }
 
-/** Parses a DATA_DIR value for a command that runs several nodes in that directory. */
-export function readDirectory(text: string, env: Environment): string {
-  return parseGiven("DATA_DIR", { label: "DATA_DIR", text }, env) as string;
+/** Parses the DATA_DIR of a command that runs several nodes in it. Undefined means memory. */
+export function readDirectory(text: string, env: Environment): string | undefined {
+  const directory = parseGiven("DATA_DIR", { label: "DATA_DIR", text }, env) as string;
+  return directory === IN_MEMORY ? undefined : directory;
 }
 
 /** Returns the settings with the port that the OS picked for PORT=0, also in a default ADDRESS. */

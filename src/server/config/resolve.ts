@@ -1,6 +1,5 @@
 /** Computes the settings that depend on others, and runs the checks that involve several. */
 
-import { join, resolve } from "node:path";
 import { isLoopback, isSamePlace } from "#base/endpoints/loopback.ts";
 import { formatDuration } from "#base/text/duration.ts";
 import { named } from "#base/text/terms.ts";
@@ -10,6 +9,7 @@ import {
 } from "#core/contracts/protocol/default-quorum.ts";
 import { defaultAddress } from "./address.ts";
 import { resolveEtcd } from "./controller-store.ts";
+import { controllerDirectory, nodeDirectory } from "./data-directory.ts";
 import { resolveMemory } from "./max-memory.ts";
 import type { Role } from "./row.ts";
 import { isStrict, resolveSecurity } from "./security.ts";
@@ -139,8 +139,11 @@ function resolveFromMembers(parsed: Parsed, terminal: boolean): Resolved<GroupNo
     );
   }
   const role = slot === 0 && failoverMs !== undefined ? "leader" : "follower";
-  const withId = { NODE_ID: slot < 0 ? nameAfter(address) : `node${slot + 1}`, ...parsed };
-  const common = { ...resolveCommon(role, withId, terminal), address: members[slot] ?? address };
+  const common = {
+    ...resolveCommon(role, parsed, terminal),
+    nodeId: parsed.NODE_ID ?? (slot < 0 ? nameAfter(address) : `node${slot + 1}`),
+    address: members[slot] ?? address,
+  };
   const others = members.filter((_, at) => at !== slot);
   const { WRITE_QUORUM: quorum = 0 } = parsed;
   if (role === "leader" && quorum > others.length) {
@@ -199,7 +202,7 @@ function resolveController(common: Computed, parsed: Parsed): Resolved<Controlle
     settings: {
       ...given,
       role: "controller",
-      dataDirectory: parsed.DATA_DIR ?? resolve(join("kvnode-data", common.nodeId)),
+      dataDirectory: controllerDirectory(parsed, common.nodeId),
       etcd: resolveEtcd(parsed),
       partitions: parsed.PARTITIONS,
       replicas: parsed.REPLICAS,
@@ -268,6 +271,7 @@ function resolveReplicas(parsed: Parsed, noticedMs: number | undefined): Resolve
   const requestTimeoutMs = waitsLonger ? noticedMs + ELECTION_MS : undefined;
   return {
     settings: {
+      dataDirectory: nodeDirectory(parsed, given.port),
       maxDelayMs: delay.maxMs,
       requestTimeoutMs,
       ...memory.settings,

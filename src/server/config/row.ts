@@ -3,7 +3,8 @@
 import { formatBytes } from "#base/text/bytes.ts";
 import { formatDuration } from "#base/text/duration.ts";
 import { parseAddressList } from "./address.ts";
-import { parseDirectory, parseFile, parseFileMode, parseSocketPath } from "./paths.ts";
+import { parseDataDirectory } from "./data-directory.ts";
+import { parseFile, parseFileMode, parseSocketPath } from "./paths.ts";
 import {
   type Environment,
   parseChoice,
@@ -124,7 +125,7 @@ export const OPTIONAL_PORT = {
 
 export const SWITCH = kind("boolean", parseSwitch);
 export const COMMAND_NAMES = { ...kind("list", parseCommandNames), emptyAllowed: true };
-export const DIRECTORY = { ...kind("directory", parseDirectory), asWritten: true };
+export const DIRECTORY = { ...kind("directory", parseDataDirectory), asWritten: true };
 export const FILE = { ...kind("file", parseFile), asWritten: true, unquotable: true };
 export const SOCKET = { ...kind("file", parseSocketPath), asWritten: true, emptyAllowed: true };
 export const FILE_MODE = kind("mode", parseFileMode, (mode) => mode.toString(8).padStart(3, "0"));

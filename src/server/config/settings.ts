@@ -71,6 +71,8 @@ export interface SecuritySettings {
 
 /** The computed settings of every node that holds a replica. */
 export interface ReplicaSettings {
+  /** Undefined if the node runs in memory. */
+  readonly dataDirectory: string | undefined;
   /** At least minDelayMs. */
   readonly maxDelayMs: number;
   readonly maxMemoryBytes: number;

@@ -326,11 +326,13 @@ export const SETTINGS = {
   }),
   DATA_DIR: setting(DIRECTORY, {
     field: "dataDirectory",
-    defaultText: "none: in memory; controller ./kvnode-data/NODE_ID",
+    defaultText: "./kvnode-nodes/NODE_ID; controller ./kvnode-data/NODE_ID",
     unset: "none: in memory",
     meaning:
       "The directory for this node's database, created if missing. Each node needs its own. " +
-      "Without one, a node loses its data when it stops. A controller always has one.",
+      "Without NODE_ID, the default is ./kvnode-nodes/node-PORT. With none, which is the default " +
+      "for PORT=0, a node runs in memory and loses its data when it stops. A controller always " +
+      "has a directory.",
   }),
   CLUSTER: setting(kind("name", parseName), {
     field: "cluster",

@@ -1,7 +1,7 @@
 /** Turns Redis's configuration and the KVNODE_ variables into the settings of an ordinary node. */
 
 import { join } from "node:path";
-import { DATA_FOLDER } from "#base/process/data-names.ts";
+import { DATA_FOLDER, IN_MEMORY } from "#base/process/data-names.ts";
 import { availableMemory } from "../../config/max-memory.ts";
 import { type ReadSettings, readSettings } from "../../config/read-settings.ts";
 import { type Environment, SettingError } from "../../config/setting.ts";
@@ -165,8 +165,8 @@ function othersOf(
   if (own.DATA_DIR !== undefined && !isMember) {
     throw new SettingError("KVNODE_DATA_DIR is only for members of a group: use dir instead.");
   }
-  if (own.DATA_DIR === undefined && persists(files)) {
-    others.DATA_DIR = join(files.directory, DATA_FOLDER);
+  if (own.DATA_DIR === undefined) {
+    others.DATA_DIR = persists(files) ? join(files.directory, DATA_FOLDER) : IN_MEMORY;
   }
   if (events !== undefined) others.NOTIFY_KEYSPACE_EVENTS = events;
   if (loglevel !== undefined) others.LOG_LEVEL = LOG_LEVELS[loglevel];

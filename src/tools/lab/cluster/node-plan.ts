@@ -2,6 +2,7 @@
 import { join } from "node:path";
 import { withHttps } from "#base/endpoints/loopback.ts";
 import { invariant } from "#base/invariant.ts";
+import { IN_MEMORY } from "#base/process/data-names.ts";
 import { defaultAddress } from "#server/config/address.ts";
 import { readDirectory, readSettings } from "#server/config/read-settings.ts";
 import type { Role } from "#server/config/row.ts";
@@ -40,14 +41,14 @@ export function planNode(
   const { host, port, role } = place;
   const own = { ROLE: role, NODE_ID: id, HOST: host, PORT: String(port) };
   const directory = directoryOf(common);
-  const data = directory && { DATA_DIR: join(directory, id) };
-  const env = { ...common, ...own, ...data };
+  const DATA_DIR = directory ? join(directory, id) : IN_MEMORY;
+  const env = { ...common, ...own, DATA_DIR };
   return { id, host, port, address: addressOf(place, common), env };
 }
 
-/** An empty DATA_DIR is left for settings validation to reject. */
+/** Unlike a single node, a cluster runs in memory unless it is given a directory. */
 export function directoryOf(shared: Environment): string | undefined {
-  return shared.DATA_DIR?.trim() ? readDirectory(shared.DATA_DIR, shared) : undefined;
+  return shared.DATA_DIR === undefined ? undefined : readDirectory(shared.DATA_DIR, shared);
 }
 
 /** The URL of a port for clients. It uses https if the environment enables TLS. */

@@ -60,7 +60,7 @@ export function planGroup(options: ClusterOptions, followers: number): ClusterPl
   checkQuorum(shared, { least: 0, followers });
   const MEMBERS = [port, ...ports].map((one) => defaultAddress(host, one)).join(",");
   // With a data directory, set MEMBERS, because the stored data may come from a run on other ports.
-  const common = shared.DATA_DIR ? { ...shared, MEMBERS } : shared;
+  const common = directoryOf(shared) ? { ...shared, MEMBERS } : shared;
   const FOLLOWERS = ports.map((one) => addressOf({ host, port: one }, common)).join(",");
   const leader = planNode("leader", { host, port, role: "leader" }, { ...common, FOLLOWERS });
   const others = ports.map((port, at) =>
@@ -126,7 +126,7 @@ export function planPartitioned(
     );
   }
   const WORKERS = nodes.map(({ address }) => address).join(",");
-  const own = { DATA_DIR: temporary, ...without(shared, WORKERS_OWN), WORKERS };
+  const own = { ...without(shared, WORKERS_OWN), DATA_DIR: plan.directory ?? temporary, WORKERS };
   const first = planNode("controller", { host, port, role: "controller" }, own);
   const controller = readPlanned(first.env, ["controller"]);
   return { ...plan, nodes: [first, ...plan.nodes], controller };

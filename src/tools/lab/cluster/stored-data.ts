@@ -22,7 +22,8 @@ export type StoredMembers = (directory: string) => readonly string[] | undefined
  */
 export function withStoredSize(plan: ClusterPlan, storedMembers: StoredMembers): ClusterPlan {
   for (const { env } of plan.nodes) {
-    const members = env.DATA_DIR === undefined ? undefined : storedMembers(env.DATA_DIR);
+    const directory = directoryOf(env);
+    const members = directory === undefined ? undefined : storedMembers(directory);
     if (members === undefined) continue;
     if (members.length === plan.nodes.length) break;
     printNote(

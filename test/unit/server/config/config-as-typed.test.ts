@@ -140,7 +140,9 @@ describe("DATA_DIR as users type it", () => {
     ["C:\\data", "it is a Windows path"],
     ["file:///data", "a path, not a URL"],
     ["./data:/data", "a path, not a URL"],
-    ["none", "leave it unset"],
+    ["memory", "write none to run in memory"],
+    ["null", "write none to run in memory"],
+    ["none: in memory", "write none to run in memory"],
     ["/caf\ufffd", "it is not valid UTF-8"],
   ])("%p is refused: %s", (text, sentence) => {
     expect(refusalFor("DATA_DIR", text, env)).toContain(sentence);
@@ -227,7 +229,7 @@ describe("an ADDRESS that other nodes can't use", () => {
 });
 
 describe.each(["none", '"None"', "null", "none: in memory"])("%s as a path", (word) => {
-  const paths = settingNames().filter((name) => /file|directory/.test(SETTINGS[name].placeholder));
+  const paths = settingNames().filter((name) => SETTINGS[name].placeholder === "file");
 
   test.each(paths.filter((name) => name !== "REDIS_SOCKET"))("is refused for %s", (name) => {
     expect(() => readSettings({ env: { [name]: word } })).toThrow("leave it unset");

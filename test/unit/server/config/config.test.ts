@@ -220,7 +220,7 @@ describe("the settings", () => {
       minDelayMs: 0,
       maxDelayMs: 0,
       replicationTimeoutMs: 2_000,
-      dataDirectory: undefined,
+      dataDirectory: resolve("kvnode-nodes/node-5000"),
       cluster: "kvnode",
       maxMemoryBytes: expect.any(Number),
       maxValueBytes: 16_777_216,
@@ -368,7 +368,7 @@ describe("the settings", () => {
     const { described } = readSettings({ env: { FOLLOWERS: FIVE, MAX_DELAY: "1" } });
     const others = /^(CONTROLLER.*|WORKERS|REPLICAS|PARTITIONS|CHECK_.*|HEARTBEAT_.*|REBAL.*)$/;
     expect(Object.keys(described)).toEqual(settingNames().filter((name) => !others.test(name)));
-    expect(described).toMatchObject({ MAX_DELAY: "1ms", DATA_DIR: "none: in memory" });
+    expect(described).toMatchObject({ MAX_DELAY: "1ms", TLS_CA: "none" });
   });
 
   test("resolve the data directory to an absolute path", () => {

@@ -103,7 +103,7 @@ describe("a worker's settings", () => {
       writeQuorum: 2,
       heartbeatIntervalMs: 1_000,
       heartbeatTimeoutMs: 6_000,
-      dataDirectory: undefined,
+      dataDirectory: resolve("kvnode-nodes/node-5000"),
       rebalanceBytesPerSecond: 33_554_432,
     });
   });

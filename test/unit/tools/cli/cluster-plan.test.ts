@@ -92,7 +92,8 @@ describe("the plan of a local cluster", () => {
       expect(settings.dataDirectory).toBe("/data/lab/leader");
     }
     expect(plan({ DATA_DIR: "lab" }).leader.env.DATA_DIR).toBe(resolve("lab/leader"));
-    expect(plan().leader.env.DATA_DIR).toBeUndefined();
+    expect(plan().leader.env.DATA_DIR).toBe("none");
+    expect(plan({ DATA_DIR: "none" }).settings.dataDirectory).toBeUndefined();
     expect(() => plan({ DATA_DIR: "" })).toThrow('DATA_DIR="" is not allowed');
   });
 
@@ -104,7 +105,7 @@ describe("the plan of a local cluster", () => {
   test("gives the settings to restart one node manually", () => {
     const { leader, followers } = plan({}, { SECRET: "s" }, 1);
     expect(settingsOf(followers[0]!)).toBe(
-      "ROLE=follower HOST=127.0.0.1 PORT=5001 MIN_DELAY=0.1ms MAX_DELAY=1ms",
+      "ROLE=follower HOST=127.0.0.1 PORT=5001 MIN_DELAY=0.1ms MAX_DELAY=1ms DATA_DIR=none",
     );
     expect(settingsOf(leader)).toContain("FOLLOWERS=http://127.0.0.1:5001");
   });

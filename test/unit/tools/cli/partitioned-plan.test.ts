@@ -91,7 +91,7 @@ describe("the plan of a local partitioned cluster", () => {
 
   test("gives the settings to restart a worker manually", () => {
     expect(settingsOf(plan().workers[1]!)).toBe(
-      "ROLE=worker HOST=127.0.0.1 PORT=8002 CONTROLLER=http://127.0.0.1:8000",
+      "ROLE=worker HOST=127.0.0.1 PORT=8002 CONTROLLER=http://127.0.0.1:8000 DATA_DIR=none",
     );
   });
 
