@@ -8,7 +8,11 @@ import { freePort, freePorts } from "../support/processes/free-port.ts";
 import { KVNODE_COMMAND, startGroup } from "../support/processes/kvnode-process.ts";
 import { AS_PID_1, CAN_BE_PID_1, childOf } from "./stop/process-one.ts";
 
-const ENVIRONMENT = { PATH: process.env.PATH ?? "", HOME: process.env.HOME ?? "" };
+const ENVIRONMENT = {
+  PATH: process.env.PATH ?? "",
+  HOME: process.env.HOME ?? "",
+  DATA_DIR: "none",
+};
 
 /** Runs `kvnode ARGS…` in a shell after this command line, and discards its output. */
 function startAfter(line: string, args: readonly string[]) {

@@ -1,5 +1,6 @@
 /** Translates the settings of `kvnode serve` for `kvnode redis-server`. */
 import { mkdirSync } from "node:fs";
+import { IN_MEMORY } from "#base/process/data-names.ts";
 import { SETTINGS } from "#server/config/table.ts";
 
 /** DATA_DIR becomes Redis's `dir`, which this creates. Without it, the node saves nothing. */
@@ -10,7 +11,7 @@ export function asRedisServer(settings: Readonly<Record<string, string>>) {
     args.push("--tls-port", REDIS_PORT, "--tls-auth-clients", "no");
     args.push("--tls-cert-file", TLS_CERT, "--tls-key-file", TLS_KEY);
   }
-  if (DATA_DIR) {
+  if (DATA_DIR && DATA_DIR !== IN_MEMORY) {
     mkdirSync(DATA_DIR, { recursive: true });
     args.push("--dir", DATA_DIR, "--appendonly", "yes");
   } else args.push("--save", "");

@@ -16,6 +16,7 @@ import { withLag } from "../faults/lagging-follower.ts";
 import { type WaitOptions, waitUntil } from "../runner/wait-until.ts";
 import { asRedisServer } from "./as-redis-server.ts";
 import { freePorts } from "./free-port.ts";
+import { inMemory } from "./in-memory.ts";
 import { tuningFor } from "./runtime-tuning.ts";
 
 const ROOT = resolve(import.meta.dir, "../../..");
@@ -97,9 +98,11 @@ export function startKvnode(args: readonly string[], launch: Launch = {}): Kvnod
   const noInput = launch.env?.[STOP_WITH_STDIN] ? "pipe" : "ignore";
   const { logFile, detached = false } = launch;
   const errorFile = logFile && `${logFile}.stderr`;
-  const child = Bun.spawn([...(launch.command ?? KVNODE_COMMAND), ...args], {
+  const words = [...(launch.command ?? KVNODE_COMMAND), ...args];
+  const defaults = { ...tuningFor(args, launch.env), ...inMemory(words, launch.env) };
+  const child = Bun.spawn(words, {
     cwd: launch.cwd ?? ROOT,
-    env: withLag({ ...tuningFor(args, launch.env), PATH, HOME, ...AS_INSTALLED, ...launch.env }),
+    env: withLag({ ...defaults, PATH, HOME, ...AS_INSTALLED, ...launch.env }),
     stdin: launch.stdin === undefined ? noInput : new Blob([launch.stdin]),
     stdout: logFile ? Bun.file(logFile) : "pipe",
     stderr: errorFile ? Bun.file(errorFile) : "pipe",
