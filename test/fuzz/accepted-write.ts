@@ -6,9 +6,6 @@ import type { RawAnswer } from "./raw-answers.ts";
 
 const PREFIX = "/kv/";
 const DEPTH_MAX = 512;
-/** A backslash, and `.` or `..` between slashes. */
-const REWRITTEN = /\\|\/(\.|%2e){1,2}(\/|$)/i;
-const SEVERAL_EMPTY = /\/(?=\/).*\/\//;
 
 /**
  * Describes what is wrong with this accepted `PUT /kv/{key}`, or returns undefined. `held` is the
@@ -24,8 +21,6 @@ export async function wronglyAccepted(
   const target = marked(request.target);
   // Another request may have overwritten a key that lacks the marker.
   if (!target.includes(mark) || target.includes("?")) return undefined;
-  // A path with several empty segments may be accepted as the runtime has normalized it.
-  if (SEVERAL_EMPTY.test(target) && REWRITTEN.test(target)) return undefined;
   const hasHeader = (pattern: RegExp) => request.headers.some(([name]) => pattern.test(name));
   // Nodes escape what they forward, so U+FFFD in a forwarded request is intentional.
   if (hasHeader(/^x-kvnode-forwarded$/i) && /[^ -~]/.test(target)) return undefined;

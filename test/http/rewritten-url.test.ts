@@ -91,20 +91,23 @@ describe.each(Object.keys(NODES) as (keyof typeof NODES)[])("at %s", (kind) => {
     ["a/./b", "a/b", "%2F"],
     ["a/b/c/smb://d/e\\f", "a/b/c/smb://d/e/f", "%5C"],
     ["a/b/c/smb://d/../f", "a/b/c/smb://f", "%2F"],
+    ["a/b/c/file:///d\\e", "a/b/c/file:///d/e", "%2F"],
+    ["http://a/b/http://c/./d", "http://a/b/http://c/d", "%2F"],
+    [`${"d/".repeat(40)}../e`, `${"d/".repeat(39)}e`, "%2F"],
+    [`${"d/".repeat(40)}e\\f`, `${"d/".repeat(40)}e/f`, "%2F"],
     ["..", "", "?key=.."],
     [".", "", "?key=.."],
   ])("the key %s is not mistaken for %s", async (sent, taken, advice) => {
     const standing = { value: "standing" };
-    if (taken !== "")
-      expect((await call("PUT", `${base()}/kv/${taken}`, standing)).status).toBe(200);
+    const other = `${base()}/kv/${encodeURIComponent(decodeURIComponent(taken))}`;
+    if (taken !== "") expect((await call("PUT", other, standing)).status).toBe(200);
     for (const request of [put(`/kv/${sent}`), { target: `/kv/${sent}`, method: "DELETE" }]) {
       const { status, text } = await send(base(), request);
       expect([status, text]).toEqual([400, expect.stringContaining(advice)]);
       expect(text).toContain('"outcome":"refused"');
     }
     expect((await send(base(), { target: `/kv/${sent}` })).status).toBe(400);
-    if (taken !== "")
-      expect((await call("GET", `${base()}/kv/${taken}`)).body).toMatchObject(standing);
+    if (taken !== "") expect((await call("GET", other)).body).toMatchObject(standing);
   });
 
   test.each([
@@ -115,10 +118,8 @@ describe.each(Object.keys(NODES) as (keyof typeof NODES)[])("at %s", (kind) => {
     ["a//b/", "a//b/"],
     ["a+b", "a+b"],
     ["100%25", "100%"],
-    [`${"d/".repeat(40)}e`, `${"d/".repeat(40)}e`],
-    [`${"d/".repeat(30)}/e`, `${"d/".repeat(30)}/e`],
-    ["a/b/c/file:///d", "a/b/c/file:///d"],
-    ["http://a/b/http://c/", "http://a/b/http://c/"],
+    [`${"d%2F".repeat(40)}e`, `${"d/".repeat(40)}e`],
+    ["a/b/c/file:%2F%2F%2Fd", "a/b/c/file:///d"],
     ["a#b/../c\\d", "a#b/../c\\d"],
     ["\xc3\xa9", "é"],
     ["%C3%A9", "é"],
@@ -167,6 +168,8 @@ describe.each(Object.keys(NODES) as (keyof typeof NODES)[])("at %s", (kind) => {
     const query = ["/kv/?key=\xe9", "/kv?prefix=\x84\xae\xac"];
     for (const [agent, targets] of [
       ["curl/8.5.0", query],
+      ["Go-http-client/1.1", query],
+      ["Java/17.0.2", ["/kv/\xe9", ...query]],
       [undefined, ["/kv/\xe9", "/kv/a/\x84\xae\xac", ...query]],
     ] as const) {
       for (const target of targets) {

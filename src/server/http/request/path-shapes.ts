@@ -32,11 +32,6 @@ export function routesBySegments<Handler>(handler: Handler): Record<string, Hand
   return routes;
 }
 
-/** Whether one of the routes from `routesBySegments` matches the path. */
-export function hasRoute(path: string): boolean {
-  return isChecked(path.replace(/\/$/, "").split("/").slice(1));
-}
-
 function isChecked(segments: readonly string[]): boolean {
   if (segments.length > SEGMENTS_MAX || segments[0] === "") return false;
   const lastEmpty = segments.lastIndexOf("");

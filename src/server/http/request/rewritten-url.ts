@@ -4,12 +4,13 @@
  * request would silently operate on a different key.
  *
  * The runtime's router still sees the original path. We therefore register a route for each path
- * shape (`path-shapes.ts`), and compare the matched segments with the normalized URL.
+ * shape (`path-shapes.ts`), and compare the matched segments with the normalized URL. A path of any
+ * other shape can't be compared, and is rejected too.
  */
 import { FORWARDED_HEADER } from "#core/contracts/interfaces/forward-port.ts";
 import { errorAnswer } from "../response/answers.ts";
 import { invalidRequest } from "./body.ts";
-import { hasRoute, type PathSegments, routesBySegments } from "./path-shapes.ts";
+import { type PathSegments, routesBySegments } from "./path-shapes.ts";
 
 /** U+FFFD, as the runtime and nearly all programs escape it. */
 const REPLACEMENT = "%EF%BF%BD";
@@ -59,8 +60,8 @@ function misreadPath(url: string, start: number, segments?: PathSegments): strin
   const query = url.indexOf("?", start);
   const path = query === -1 ? url.slice(start) : url.slice(start, query);
   if (segments !== undefined) return misreadRouted(path, segments);
-  // No route matched the original path. If one matches the normalized path, it was rewritten.
-  return hasRoute(path) ? DOTS : undefined;
+  // Such a path addresses nothing, and the response to an unknown path explains more.
+  return path.startsWith("//") ? undefined : UNCHECKED;
 }
 
 function misreadRouted(path: string, segments: PathSegments): string | undefined {
@@ -75,18 +76,20 @@ const BACKSLASH = "A backslash in a path would be treated as a slash; write it a
 const DOTS =
   "A . or .. segment would be removed from the path; escape the key's slashes as %2F, or " +
   "pass . or .. alone as /kv/?key=..";
+const UNCHECKED = "The path has too many segments or double slashes; write a key's slashes as %2F.";
 
-/**
- * Returns an error message if a U+FFFD in the URL may stand for invalid UTF-8. Nearly all clients
- * escape URLs themselves, so their U+FFFD is intentional. curl escapes the path but sends the query
- * as typed, and a client without a User-Agent might do either.
- */
+/** The clients that escape every byte outside ASCII, so that their U+FFFD is intentional. */
+const ESCAPES_URL = /^(Mozilla\/|Bun\/|Deno\/|node|undici|axios\/|python|okhttp\/)/i;
+/** The clients that escape the path, but send the query as it is given. */
+const ESCAPES_PATH = /^(curl|Go-http-client)\//;
+
+/** Returns an error message if a U+FFFD in the URL may stand for invalid UTF-8. */
 function misreadBytes(url: string, headers: Headers): string | undefined {
   if (!url.includes(REPLACEMENT) || headers.has(FORWARDED_HEADER)) return undefined;
   const agent = headers.get("user-agent") ?? "";
   const query = url.split("?").slice(1).join("?");
-  const isTyped = agent === "" || (/curl/i.test(agent) && query.includes(REPLACEMENT));
-  if (!isTyped) return undefined;
+  if (ESCAPES_URL.test(agent)) return undefined;
+  if (ESCAPES_PATH.test(agent) && !query.includes(REPLACEMENT)) return undefined;
   return (
     "The URL contains invalid UTF-8 or an escaped U+FFFD, which can't be told apart; encode " +
     `the URL as UTF-8, or write U+FFFD as ${REPLACEMENT.toLowerCase()}.`
