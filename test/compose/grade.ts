@@ -137,6 +137,22 @@ test("a timeout in the code that suits the submission's own delay is not a failu
   expect(checksWith("pass", finished), finished.stdout).toContain("writes");
 });
 
+test("the containers get no privilege, file or variable of the host", async () => {
+  const folder = folderOf("node");
+  const reach = `privileged: true\n    pid: host\n    volumes: ["/etc:/host"]`;
+  edit(join(folder, "compose.yaml"), "build: .", `build: .\n    ${reach}`);
+  edit(join(folder, "compose.yaml"), "ROLE: leader", `ROLE: leader\n      SEEN: x\${TMPDIR:-}`);
+  let leader = "";
+  const finished = await grade(folder, async (_, project) => {
+    const format = "{{.HostConfig.Privileged}} {{.HostConfig.PidMode}}{{.Mounts}} {{.Config.Env}}";
+    const inspect = () => run("docker", "inspect", "--format", format, `${project}-leader`);
+    leader = await waitUntil(inspect, { what: "the leader", timeoutMs: 5 * MINUTES });
+  });
+  expect(leader).toMatch(/^false \[\] .*SEEN=x[ \]]/);
+  expectResults(finished, {});
+  expect(finished.stdout).toContain("without pid, privileged and the mount of /etc.");
+});
+
 test("a port of the Compose file may be in use", async () => {
   let requests = 0;
   const port = freePort();

@@ -12,6 +12,8 @@ const TOOL_FOLDER_NAME = /^(\.git|node_modules|\.?venv)$/;
 /** How many levels of subfolders are searched for a Compose file. */
 const SEARCH_DEPTH = 4;
 const CANDIDATES_SHOWN = 10;
+/** A Compose file can read any variable, and the user's others may hold secrets. */
+const NEEDED_BY_COMPOSE = /^(PATH|HOME|DOCKER_CONFIG|LANG|LC_ALL)$/;
 
 export type Environment = Record<string, unknown>;
 /** The variables that the grader sets. */
@@ -21,16 +23,23 @@ export type Settings = Readonly<Record<string, string>>;
 export type Port = string | { readonly target: number };
 export type Volume = string | Mount;
 
-interface Mount {
+export interface Mount {
   readonly type: string;
-  readonly source?: string;
+  readonly source?: string | undefined;
   readonly target: string;
 }
 
-/** The fields that the grader reads. All others are passed on to Compose. */
+export interface Build {
+  /** An absolute path, or a URL. */
+  readonly context: string;
+  readonly dockerfile?: string;
+  readonly args?: Environment;
+}
+
+/** The fields that the grader reads. */
 export interface Service {
   readonly image?: string;
-  readonly build?: object;
+  readonly build?: Build;
   readonly container_name?: string;
   readonly hostname?: string;
   readonly network_mode?: string;
@@ -38,7 +47,7 @@ export interface Service {
   readonly ports?: Port[];
   readonly expose?: string[];
   readonly volumes?: Volume[];
-  readonly networks?: Record<string, { aliases?: string[] } | null>;
+  readonly networks?: Record<string, { aliases?: string[]; ipv4_address?: string } | null>;
   readonly depends_on?: Record<string, { condition?: string }>;
   readonly healthcheck?: object;
 }
@@ -46,8 +55,9 @@ export interface Service {
 export type Services = Record<string, Service>;
 
 export interface Config {
+  readonly version?: string;
   readonly services: Services;
-  readonly networks?: Record<string, { ipam?: object } | null>;
+  readonly networks?: Record<string, { ipam?: { config?: unknown } } | null>;
   readonly volumes?: Record<string, unknown>;
 }
 
@@ -117,6 +127,7 @@ export async function readConfig(
 ): Promise<Config> {
   const fileFlags = file === undefined ? [] : ["-f", file];
   const command = [...compose, ...fileFlags, "config"];
-  const text = await execute("Reading the Compose file", command, { cwd, signal, variables });
+  const options = { cwd, signal, variables, inherits: NEEDED_BY_COMPOSE };
+  const text = await execute("Reading the Compose file", command, options);
   return Bun.YAML.parse(text) as Config;
 }

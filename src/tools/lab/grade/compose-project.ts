@@ -1,11 +1,37 @@
 /**
- * Rewrites a Compose project so that it shares no name, port or writable file with the original.
+ * Rewrites a Compose project so that it shares no name, port or writable file with the original, and
+ * reaches nothing on the host. A submission is a stranger's file, so only listed settings are kept.
  */
-import { cpSync, existsSync, mkdirSync, realpathSync } from "node:fs";
-import { isAbsolute, join, relative } from "node:path";
-import type { Config, Environment, Service, Services, Volume } from "./compose-file.ts";
+import { cpSync, existsSync, mkdirSync } from "node:fs";
+import { isAbsolute, join, relative, resolve } from "node:path";
+import { showKey } from "../../cli/io/output.ts";
+import type {
+  Build,
+  Config,
+  Environment,
+  Mount,
+  Service,
+  Services,
+  Volume,
+} from "./compose-file.ts";
 import type { Plan } from "./compose-plan.ts";
-import { isInside } from "./paths.ts";
+import { isInside, realPath } from "./paths.ts";
+import { untestable } from "./system.ts";
+
+/** The settings of a service that affect only its own container. */
+const HARMLESS = [
+  ...["command", "entrypoint", "working_dir", "user", "init", "tty", "stdin_open", "platform"],
+  ...["hostname", "domainname", "expose", "depends_on", "links", "stop_signal"],
+  ...["stop_grace_period", "read_only", "tmpfs", "cap_drop", "cpus", "mem_limit", "shm_size"],
+];
+/** The settings of a service that the grader rewrites, or that Compose has already applied. */
+const REPLACED = [
+  ...["image", "build", "pull_policy", "container_name", "restart", "healthcheck", "logging"],
+  ...["environment", "env_file", "ports", "volumes", "networks", "profiles"],
+];
+const HARMLESS_IN_BUILD = ["dockerfile_inline", "target", "no_cache"];
+const REPLACED_IN_BUILD = ["context", "dockerfile", "args", "tags"];
+const VOLUME_NAME = /^\w[\w.-]*$/;
 
 /** Run health checks often, because every round waits for them. The retries allow a slow start. */
 const HEALTH_CHECK_PACE = { interval: "2s", retries: 30 };
@@ -33,6 +59,8 @@ export interface Project {
   readonly file: object;
   /** The images that it builds. */
   readonly images: ReadonlySet<string>;
+  /** Describes each setting that it lacks. */
+  readonly leftOut: ReadonlySet<string>;
 }
 
 /** Sets `variables` in every service, and copies the mounted files. */
@@ -45,6 +73,7 @@ export function projectOf(
   const kept = Object.entries(config.services).filter(([name]) => plan.needed.has(name));
   const keptServices = kept.map(([, service]) => service);
   const images = new Set<string>();
+  const leftOut = new Set<string>();
   const services: Record<string, object> = {};
   for (const [name, service] of kept) {
     const build = buildOf(service, config.services);
@@ -53,30 +82,81 @@ export function projectOf(
     const buildsImage = image !== undefined && !images.has(image);
     if (buildsImage) images.add(image);
     services[name] = {
-      ...service,
+      ...harmlessPartOf(service, HARMLESS, REPLACED, (setting) => leftOut.add(showKey(setting))),
       image: image ?? service.image,
-      build: buildsImage ? { ...build, tags: undefined } : undefined,
-      pull_policy: undefined,
+      build: build && buildsImage ? harmlessBuild(build, place.folder, leftOut) : undefined,
       container_name: containerNameOf(name, place.project),
       // A silent restart after a crash would look like lost writes.
       restart: "no",
       healthcheck: healthCheckOf(name, service, keptServices),
       logging: LOGGING,
-      environment: { ...service.environment, ...variables, ...NO_PYTHON_CACHE },
+      environment: { ...withValues(service.environment), ...variables, ...NO_PYTHON_CACHE },
       ports: publishedPortsOf(name, plan),
-      volumes: service.volumes?.map((volume) => mountOf(volume, place)),
+      volumes: service.volumes?.flatMap((volume) => mountOf(volume, place, leftOut) ?? []),
       networks: networksOf(name, service),
     };
   }
   const file = {
-    ...config,
-    name: undefined,
+    version: config.version,
     services,
     // Drop `name` and `external`, so that the networks and volumes belong to the new project.
-    networks: mapValues(config.networks ?? {}, (network) => ({ ipam: network?.ipam })),
+    networks: mapValues(config.networks ?? {}, (network) => ({
+      ipam: network?.ipam && { config: network.ipam.config },
+    })),
     volumes: mapValues(config.volumes ?? {}, () => ({})),
   };
-  return { file, images };
+  return { file, images, leftOut };
+}
+
+/** Calls `report` with each setting that is in neither list. */
+function harmlessPartOf(
+  settings: object,
+  harmless: readonly string[],
+  replaced: readonly string[],
+  report: (setting: string) => void,
+): object {
+  const entries = Object.entries(settings).filter(([name]) => !replaced.includes(name));
+  for (const [name] of entries) if (!harmless.includes(name)) report(name);
+  return Object.fromEntries(entries.filter(([name]) => harmless.includes(name)));
+}
+
+function harmlessBuild(build: Build, folder: string, leftOut: Set<string>): object {
+  const context = buildInput(unescaped(build.context), folder);
+  const dockerfile = buildInput(
+    resolve(context, unescaped(build.dockerfile ?? "Dockerfile")),
+    folder,
+  );
+  const report = (setting: string) => leftOut.add(showKey(`build.${setting}`));
+  return {
+    ...harmlessPartOf(build, HARMLESS_IN_BUILD, REPLACED_IN_BUILD, report),
+    context: escaped(context),
+    dockerfile: build.dockerfile && escaped(relative(context, dockerfile)),
+    args: withValues(build.args),
+  };
+}
+
+/** Returns the path without symbolic links. */
+function buildInput(path: string, folder: string): string {
+  const real = realPath(path);
+  if (isAbsolute(path) && isInside(real, folder)) return real;
+  throw untestable(
+    `The build reads ${showKey(path)}, which lies outside the folder. ` +
+      "Grade a folder that contains it, or start the nodes yourself and give --leader URL.",
+  );
+}
+
+/** Compose would fill a variable without a value from the grader's own environment. */
+function withValues(variables: Environment = {}): Environment {
+  return Object.fromEntries(Object.entries(variables).filter(([, value]) => value !== null));
+}
+
+/** A Compose file doubles each dollar sign that does not start a variable. */
+function escaped(path: string): string {
+  return path.replaceAll("$", () => "$$");
+}
+
+function unescaped(path: string): string {
+  return path.replaceAll("$$", "$");
 }
 
 export function containerNameOf(service: string, project: string): string {
@@ -88,7 +168,7 @@ function imageNameOf(build: object, project: string): string {
 }
 
 /** The service's own build, or that of the service which builds its image. */
-function buildOf(service: Service, services: Services): object | undefined {
+function buildOf(service: Service, services: Services): Build | undefined {
   if (service.build) return service.build;
   const builder = Object.values(services).find(
     ({ image, build }) => build && image === service.image,
@@ -114,27 +194,32 @@ function networksOf(name: string, service: Service): object {
   return mapValues(service.networks ?? { default: null }, (network) => {
     const aliases = new Set(network?.aliases);
     aliases.add(service.container_name ?? name);
-    return { ...network, aliases: [...aliases] };
+    return { ipv4_address: network?.ipv4_address, aliases: [...aliases] };
   });
 }
 
-/**
- * Rewrites a mount. Files in the submission's folder are replaced by copies, and other host files
- * are mounted read-only.
- */
-function mountOf(volume: Volume, place: Place): Volume {
-  const [source = "", target] =
-    typeof volume === "string" ? volume.split(":") : [volume.source, volume.target];
-  const isHostPath = isAbsolute(source) && target !== undefined;
-  if (!isHostPath) return volume;
+/** Files in the submission's folder are replaced by copies, and other host files are left out. */
+function mountOf(volume: Volume, place: Place, leftOut: Set<string>): Volume | undefined {
+  const { type, source, target } = typeof volume === "string" ? parseMount(volume) : volume;
+  if (type === "tmpfs" || (type === "volume" && !source)) return { type, target };
+  if (type === "volume" && VOLUME_NAME.test(source ?? "")) return { type, source, target };
 
-  if (!isInside(source, place.folder)) {
-    // Docker would create a missing source on the host, so an anonymous volume replaces it.
-    return existsSync(source) ? `${source}:${target}:ro` : target;
+  const given = unescaped(source ?? "");
+  const path = realPath(given);
+  if (!isAbsolute(given) || !isInside(path, place.folder)) {
+    leftOut.add(`the mount of ${showKey(given)}`);
+    return undefined;
   }
-  const copy = join(place.copies, String(Bun.hash.crc32(relative(place.folder, source))));
-  copyOnce(source, copy);
-  return `${copy}:${target}`;
+  const copy = join(place.copies, String(Bun.hash.crc32(relative(place.folder, path))));
+  copyOnce(path, copy);
+  return { type: "bind", source: copy, target };
+}
+
+/** Reads `TARGET` or `SOURCE:TARGET[:MODE]`. */
+function parseMount(text: string): Mount {
+  const [first = "", target] = text.split(":");
+  if (target === undefined) return { type: "volume", target: first };
+  return { type: isAbsolute(first) ? "bind" : "volume", source: first, target };
 }
 
 /** Services that mount the same source share its copy. A missing source becomes an empty folder. */
@@ -144,7 +229,7 @@ function copyOnce(source: string, copy: string): void {
     mkdirSync(copy, { recursive: true });
     return;
   }
-  cpSync(realpathSync(source), copy, {
+  cpSync(source, copy, {
     recursive: true,
     verbatimSymlinks: true,
     filter: (path) => !NOT_COPIED.test(path),

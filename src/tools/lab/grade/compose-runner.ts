@@ -3,11 +3,13 @@ import { mkdtempSync, writeFileSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { list } from "#base/text/words.ts";
 import { printNote, showKey } from "../../cli/io/output.ts";
 import { type Config, readConfig, type Settings, type Submission } from "./compose-file.ts";
 import type { Plan } from "./compose-plan.ts";
 import { containerNameOf, type Project, projectOf } from "./compose-project.ts";
 import { execute, type RunOptions, tryExecute } from "./docker.ts";
+import type { Findings } from "./findings.ts";
 import { unique } from "./probe.ts";
 import type { GradeOptions } from "./system.ts";
 
@@ -26,6 +28,7 @@ interface Setup {
   readonly submission: Submission;
   readonly config: Config;
   readonly plan: Plan;
+  readonly findings: Findings;
 }
 
 export class ComposeRunner {
@@ -50,7 +53,13 @@ export class ComposeRunner {
   }
 
   async build(signal: AbortSignal, options?: FolderOptions): Promise<void> {
-    const { images } = this.#saveProject(this.#setup.config, {});
+    const { images, leftOut } = this.#saveProject(this.#setup.config, {});
+    if (leftOut.size > 0) {
+      this.#setup.findings.assume(
+        `The nodes work without ${list([...leftOut], leftOut.size)}. ` +
+          "The grader passes on only settings that can't reach the host.",
+      );
+    }
     for (const image of images) {
       // After a failed build, there is no image to remove.
       this.#atEnd(() => tryExecute(["docker", "rmi", image]));

@@ -3,6 +3,7 @@ import { UsageError } from "#base/process/exit-code.ts";
 import type { FaultCommands } from "../prove/injectors.ts";
 import { findSubmission, readConfig, type Settings } from "./compose-file.ts";
 import { type ComposeNode, type Plan, planOf } from "./compose-plan.ts";
+import { checkReferences } from "./compose-references.ts";
 import { ComposeRunner } from "./compose-runner.ts";
 import { ownDelayMs } from "./compose-variables.ts";
 import { containerLog, execute, findCompose, publishedUrl } from "./docker.ts";
@@ -30,13 +31,14 @@ export async function composeSystem(given: string, context: Context): Promise<Sy
   const { options, findings, signal, undo } = context;
   refuseFaultCommands(options);
   const submission = findSubmission(given);
+  checkReferences(submission);
   const project = `kvnode-grade-${unique()}`;
   const program = await findCompose();
   const compose = [...program, "-p", project];
   const config = await readConfig(compose, submission, signal);
   const plan = planOf(config.services ?? {}, options);
 
-  const runner = new ComposeRunner({ compose, project, submission, config, plan }, undo);
+  const runner = new ComposeRunner({ compose, project, submission, config, plan, findings }, undo);
   await runner.build(signal, options);
   const system = new ComposeSystem(runner, plan, context);
   stateAssumptions(plan, system.delayMs, findings);

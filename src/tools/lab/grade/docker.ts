@@ -15,7 +15,9 @@ const LOG_LINES = 10;
 
 export interface RunOptions {
   readonly cwd?: string;
-  /** In addition to the environment of this process. */
+  /** Matches the variables of this process that the program gets. By default, it gets all. */
+  readonly inherits?: RegExp;
+  /** In addition to the inherited variables. */
   readonly variables?: Readonly<Record<string, string>>;
   /**
    * Stops the program. Ctrl-C is not delivered to the program directly, because the program may be
@@ -95,11 +97,14 @@ async function outputOf(what: string, command: string[], options: RunOptions): P
 }
 
 function spawn(command: string[], signal: AbortSignal, options: RunOptions) {
-  const { cwd = process.cwd(), variables } = options;
+  const { cwd = process.cwd(), inherits = /./, variables } = options;
+  const inherited = Object.entries(environmentWithProxies()).filter(([name]) =>
+    inherits.test(name),
+  );
   return Bun.spawn(command, {
     cwd,
     // Compose files often refer to their own folder as $PWD.
-    env: { ...environmentWithProxies(), ...variables, PWD: cwd },
+    env: { ...Object.fromEntries(inherited), ...variables, PWD: cwd },
     detached: true,
     signal,
     // A program that handles SIGTERM could wait forever for a build step.
