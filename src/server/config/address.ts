@@ -182,6 +182,23 @@ export function parseHost(text: string): string {
   );
 }
 
+/**
+ * Parses a list of host names into the form that browsers send. `*` stands for any name, and
+ * `*.example.com` for those under a domain. A scheme and a port are dropped. Throws NotAllowed.
+ */
+export function parseHostNames(text: string): readonly string[] {
+  const expected = "expected host names such as kv.example.com,*.example.org, or * for any";
+  refuseCredentials(text, expected);
+  return splitList(text).map((part) => {
+    if (part === "*") return part;
+    const [, wildcard, host = ""] =
+      /^(?:https?:\/\/)?(\*?\.)?(.*?)\.?(?::\d+)?\/?$/is.exec(part) ?? [];
+    const url = HOST.test(host) ? URL.parse(`http://${host}`) : null;
+    if (url === null) throw new NotAllowed(`in ${quoteGiven(part)}: ${expected}`);
+    return wildcard ? `*.${url.hostname}` : url.hostname;
+  });
+}
+
 function whyNoHost(text: string): string {
   if (text === "*") return "; use 0.0.0.0 for all interfaces";
   if (text.includes("%")) return "; zone IDs are not supported, so use :: instead";

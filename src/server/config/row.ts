@@ -2,7 +2,7 @@
 
 import { formatBytes } from "#base/text/bytes.ts";
 import { formatDuration } from "#base/text/duration.ts";
-import { parseAddressList } from "./address.ts";
+import { parseAddressList, parseHostNames } from "./address.ts";
 import { parseDataDirectory } from "./data-directory.ts";
 import { parseFile, parseFileMode, parseSocketPath } from "./paths.ts";
 import {
@@ -125,6 +125,7 @@ export const OPTIONAL_PORT = {
 
 export const SWITCH = kind("boolean", parseSwitch);
 export const COMMAND_NAMES = { ...kind("list", parseCommandNames), emptyAllowed: true };
+export const HOST_NAMES = { ...kind("list", parseHostNames), emptyAllowed: true };
 export const DIRECTORY = { ...kind("directory", parseDataDirectory), asWritten: true };
 export const FILE = { ...kind("file", parseFile), asWritten: true, unquotable: true };
 export const SOCKET = { ...kind("file", parseSocketPath), asWritten: true, emptyAllowed: true };

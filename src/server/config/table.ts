@@ -37,6 +37,7 @@ import {
   FILE,
   FILE_MODE,
   GROUP_ROLES,
+  HOST_NAMES,
   kind,
   OPTIONAL_PORT,
   PARTITIONED_ROLES,
@@ -82,7 +83,10 @@ export const SETTINGS = {
   HOST: setting(kind("host", parseHost), {
     field: "host",
     default: "0.0.0.0",
-    meaning: "The interface to listen on; 0.0.0.0 means all interfaces.",
+    defaultText: "0.0.0.0, in protected mode without credentials",
+    meaning:
+      "The interface to listen on; 0.0.0.0 means all interfaces. A node that has neither HOST " +
+      "nor credentials (REQUIREPASS, TOKENS_FILE or TLS_CLIENT_CA) serves only its own machine.",
   }),
   PORT: setting(kind("port", parsePort), {
     field: "port",
@@ -339,6 +343,13 @@ export const SETTINGS = {
     default: "kvnode",
     meaning: "The cluster's name. Nodes with a different name are rejected.",
   }),
+  ALLOWED_HOSTS: setting(HOST_NAMES, {
+    defaultText: "none",
+    meaning:
+      "More host names under which a node without credentials answers HTTP requests, such as " +
+      "kv.example.com,*.example.org, or * for any. IP addresses, local names and the hosts of " +
+      "the node's settings and members need no entry.",
+  }),
   TLS_CERT: setting(FILE, {
     defaultText: "none: plain HTTP",
     meaning:
@@ -365,7 +376,8 @@ export const SETTINGS = {
   TOKENS_FILE: setting(FILE, {
     defaultText: "none: no authentication",
     meaning:
-      "The file of client tokens that kvnode token create writes. It is reloaded when it changes.",
+      "The file of client tokens that kvnode token create writes. It is reloaded when it " +
+      "changes. A node with peers also needs PEER_SECRET.",
   }),
   REQUIREPASS: setting(secret(parsePassword), {
     meaning:
