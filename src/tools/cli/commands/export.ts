@@ -40,7 +40,7 @@ export function addExport(program: Command): void {
     .description(
       "Writes all keys of a database at one point in time, sorted by key, to a file that kvnode " +
         "import can read. Collections need JSON or JSON Lines. In CSV and TSV, strings that a " +
-        "spreadsheet would treat as formulas are prefixed with an apostrophe. The format resp is " +
+        "spreadsheet would run or convert are prefixed with an apostrophe. The format resp is " +
         "for redis-cli --pipe, and replaces the same keys in Redis 7 or later (7.4 if a " +
         "hash field has a TTL). The format rdb is a file that Redis and Valkey start from, " +
         "with all databases unless --db selects one. Without --prefix, both have the function " +

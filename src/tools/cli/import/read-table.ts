@@ -1,7 +1,8 @@
 /** Reads CSV and TSV as entries. */
 
 import { tryParse } from "#base/encoding/json-text.ts";
-import { unguardText } from "../transfer/formats.ts";
+import { unescapeCell, unguardCell } from "../io/csv.ts";
+import { ESCAPED } from "../transfer/formats.ts";
 import { withTtlUnit } from "./check-entries.ts";
 import { type FileEntry, type InputFile, quote, selectsColumns, WrongFile } from "./input-file.ts";
 import { type Columns, columnName, findColumns, findHeader, type Header } from "./table-header.ts";
@@ -113,14 +114,16 @@ function entryOf({ cells, at }: Row, columns: Columns): FileEntry {
     const what = `the dot in the ttl ${quote(ttl)} may separate thousands or decimals`;
     throw new WrongFile(`${what}; remove the dot, or add a unit.`, at);
   }
-  const key = unguardText(cells[columns.key] ?? "");
-  const cell = cells[columns.value] ?? "";
-  const expiry = ttl ? { ttl: withTtlUnit(ttl) } : undefined;
   const type = cells[columns.type] ?? "";
-  switch (columnName(type)) {
+  const isEscaped = columnName(type).startsWith(ESCAPED);
+  const textOf = isEscaped ? unescapeCell : unguardCell;
+  const key = textOf(cells[columns.key] ?? "");
+  const cell = textOf(cells[columns.value] ?? "");
+  const expiry = ttl ? { ttl: withTtlUnit(ttl) } : undefined;
+  switch (columnName(type).slice(isEscaped ? ESCAPED.length : 0)) {
     case "":
     case "text":
-      return { key, value: JSON.stringify(unguardText(cell)), ...expiry, at };
+      return { key, value: JSON.stringify(cell), ...expiry, at };
     case "json":
       if (tryParse(cell.trim()) === undefined) {
         const advice = "use the type text to store it as a string.";
@@ -128,7 +131,7 @@ function entryOf({ cells, at }: Row, columns: Columns): FileEntry {
       }
       return { key, value: cell.trim(), ...expiry, at };
     case "base64":
-      return { key, value: JSON.stringify(unguardText(cell).trim()), raw: true, ...expiry, at };
+      return { key, value: JSON.stringify(cell.trim()), raw: true, ...expiry, at };
     default:
       throw new WrongFile(
         `the type ${quote(type)} is not text, json or base64; ` +

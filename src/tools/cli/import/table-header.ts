@@ -1,4 +1,5 @@
 /** Finds the header of a table, checks the lines above it, and determines each column's meaning. */
+import { ESCAPED } from "../transfer/formats.ts";
 import {
   type InputFile,
   type InputOptions,
@@ -112,7 +113,7 @@ export interface Columns {
   readonly ttl: number;
 }
 
-const TYPES = ["", "text", "json", "base64"];
+const TYPES = ["", ...["text", "json", "base64"].flatMap((type) => [type, ESCAPED + type])];
 
 /**
  * Finds the columns by name. Throws WrongFile if a column is ambiguous. An unknown column is an

@@ -1,8 +1,8 @@
 /** The file formats of import and export. Importing an export reproduces the data exactly. */
 import { Option } from "commander";
-import { type Options, stringify } from "csv-stringify/sync";
 import { isBinaryKey, keyFields, printableKey } from "#base/encoding/binary-keys.ts";
 import { UsageError } from "#base/process/exit-code.ts";
+import { csvText, escapeCell, guardCell, needsEscape } from "../io/csv.ts";
 import { fieldsOf, type StoredEntry } from "./operations.ts";
 
 export const FILE_FORMATS = ["jsonl", "json", "csv", "tsv"] as const;
@@ -30,26 +30,13 @@ export function formatOption(...others: string[]): Option {
 }
 
 /**
- * The first characters of a spreadsheet formula: OWASP's list, plus the full-width ones that some
- * spreadsheets treat the same way.
+ * Starts the type of a row whose key and value have passed `escapeCell`. Other rows, as in
+ * handwritten files and the exports of earlier releases, may contain the same marks as data.
  */
-const LIKE_FORMULA = /^[=+\-@\t\r\n\uff1d\uff0b\uff0d\uff20']/;
+export const ESCAPED = "escaped-";
 
-/**
- * Prevents CSV formula injection. An export adds an apostrophe to strings that look like a formula
- * or start with an apostrophe, and an import removes exactly that apostrophe.
- */
-function guardText(text: string): string {
-  return LIKE_FORMULA.test(text) ? `'${text}` : text;
-}
-
-/**
- * Undoes `guardText`. An apostrophe that `guardText` would not have added is part of the data, so
- * `'tis` stays unchanged.
- */
-export function unguardText(text: string): string {
-  return text.startsWith("'") && LIKE_FORMULA.test(text.slice(1)) ? text.slice(1) : text;
-}
+/** The integers that every spreadsheet saves as it has read them. */
+const SHORT_INTEGER = /^(?:0|-?[1-9]\d{0,8})$/;
 
 const ROWS_TOGETHER = 1_000;
 
@@ -114,24 +101,32 @@ function needsTtlColumn(entries: Iterable<StoredEntry>): boolean {
 }
 
 function* table(entries: Iterable<StoredEntry>, delimiter: string, hasTtls: boolean) {
-  // Readers treat a carriage return as a line break too, so it must be quoted.
-  const options: Options = { delimiter, quoted_match: /[\r\n"]|^\s|\s$|^$/ };
-  yield stringify([["key", "value", "type", ...(hasTtls ? ["ttl"] : [])]], { delimiter });
+  yield csvText([["key", "value", "type", ...(hasTtls ? ["ttl"] : [])]], { delimiter });
   const rows: string[][] = [];
   for (const entry of entries) {
-    rows.push([guardText(entry.key), ...cellsOf(entry), ...(hasTtls ? [entry.ttl ?? ""] : [])]);
-    if (rows.length === ROWS_TOGETHER) yield stringify(rows.splice(0), options);
+    rows.push([...cellsOf(entry, delimiter), ...(hasTtls ? [entry.ttl ?? ""] : [])]);
+    if (rows.length === ROWS_TOGETHER) yield csvText(rows.splice(0), { delimiter });
   }
-  yield stringify(rows, options);
+  yield csvText(rows, { delimiter });
 }
 
-/**
- * Returns the value and type cells. A string with unusual escapes is exported as JSON to preserve
- * them.
- */
-function cellsOf({ value, raw }: StoredEntry): readonly [string, string] {
+/** Returns the key, value and type cells. */
+function cellsOf(entry: StoredEntry, delimiter: string): readonly [string, string, string] {
+  const { key } = entry;
+  const [text, type] = textAndTypeOf(entry);
+  const isInteger = type === "json" && SHORT_INTEGER.test(text);
+  // A cell of the type json has no guard, so a negative number such as -1.10 needs the escape.
+  const isAtRisk = needsEscape(text, delimiter) || (type === "json" && guardCell(text) !== text);
+  if (needsEscape(key, delimiter) || (isAtRisk && !isInteger)) {
+    return [escapeCell(key), isInteger ? text : escapeCell(text), ESCAPED + type];
+  }
+  return [guardCell(key), isInteger ? text : guardCell(text), type];
+}
+
+/** A string with unusual escapes is exported as JSON to preserve them. */
+function textAndTypeOf({ value, raw }: StoredEntry): readonly [string, string] {
   const text: unknown = value.startsWith('"') ? JSON.parse(value) : undefined;
   if (typeof text !== "string") return [value, "json"];
-  if (raw) return [guardText(text), "base64"];
-  return JSON.stringify(text) === value ? [guardText(text), "text"] : [value, "json"];
+  if (raw) return [text, "base64"];
+  return JSON.stringify(text) === value ? [text, "text"] : [value, "json"];
 }

@@ -110,4 +110,6 @@ test("the index and the CSV show that a pass has notes", () => {
   const row: Row = { ...place, ownFlags: {}, options, report };
   expect(indexOf([row], undefined)).toContain("<b>passed</b> <small>1 note</small>");
   expect(csvOf([row])).toContain('"1",,"2026-01-01"');
+  expect(csvOf([{ ...row, name: "07" }])).toContain(`"'07",`);
+  expect(csvOf([{ ...row, name: "a;=6*7" }])).toContain(`"a;'=6*7",`);
 });

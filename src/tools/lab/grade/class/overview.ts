@@ -1,7 +1,7 @@
 /** Shows a class with one row for each folder: as a page, as CSV, and in the terminal. */
 import { relative } from "node:path";
-import { stringify } from "csv-stringify/sync";
 import { count } from "#base/text/words.ts";
+import { csvText, escapeCell } from "../../../cli/io/csv.ts";
 import { printable, printTable, showKey } from "../../../cli/io/output.ts";
 import { pageOf } from "../../prove/report.ts";
 import CHECKS from "../checks.json";
@@ -55,19 +55,20 @@ function noteCountOf({ report }: Row): string {
 export function csvOf(rows: readonly Row[]): string {
   const details = ["reason", "notes", "commit", "date", "page", "outdated"];
   const headings = ["folder", "verdict", ...CHECK_NAMES, ...details];
+  const text = (cell: string | undefined) => cell && escapeCell(cell);
   const records = rows.map((row) => [
-    showKey(row.name),
+    text(showKey(row.name)),
     verdictIn(row),
     ...resultsOf(row),
-    shortReasonOf(row),
+    text(shortReasonOf(row)),
     row.report?.notes.length,
-    row.report?.commit,
+    text(row.report?.commit),
     row.report?.date,
-    existingPageOf(row),
-    outdatedOf(row),
+    text(existingPageOf(row)),
+    text(outdatedOf(row)),
   ]);
-  // Spreadsheets need the byte order mark to read UTF-8, and some split unquoted text at ";".
-  return stringify([headings, ...records], { bom: true, quoted: true, escape_formulas: true });
+  // Spreadsheets need the byte order mark to read UTF-8.
+  return csvText([headings, ...records], { bom: true, quoted: true });
 }
 
 export function indexOf(rows: readonly Row[], problem: string | undefined): string {
