@@ -1,5 +1,5 @@
 # One leader and five followers from one image: docker compose up -d --build
-# With a different write quorum, at the first start: WRITE_QUORUM=1 docker compose up -d
+# With a different write quorum: WRITE_QUORUM=1 docker compose up -d
 # If port 5000 is taken, as by AirPlay on macOS: LEADER_PORT=5100 docker compose up -d --build
 # The data survives docker compose down and up.
 

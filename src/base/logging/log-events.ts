@@ -96,6 +96,7 @@ const OF_NODES_AND_WORKERS = [
   "group.founded",
   "group.duplicate",
   "quorum.changed",
+  "quorum.pending",
   "takeover.waits",
   "takeover.defers",
   "leader.leads",

@@ -65,6 +65,7 @@ const SENTENCES: Partial<Record<LogEvent, string>> = {
   "memory.insufficient": "The node has too little memory.",
   "replication.paused": "The leader has stopped sending data to this node.",
   "group.founded": "The node created a new group.",
+  "quorum.pending": "A change of the write quorum is pending.",
   "quorum.changed": "The write quorum changes from {from} to {to}.",
   "config.reverted": "A temporary write quorum or delay has ended.",
   "config.revert_delayed": "The write quorum can't return to {writeQuorum} yet.",

@@ -1,6 +1,6 @@
 /**
- * A group's members and their addresses. A group stores its members, their addresses and its write
- * quorum when it is created. A node that starts with different settings logs a warning with advice.
+ * A group's members and their addresses. A group stores them when it is created.
+ * A node that starts with different settings logs a warning with advice.
  *
  * After members have moved, each node must be started once with all new addresses in MEMBERS.
  */
@@ -79,44 +79,28 @@ export function howToMove(members: readonly string[]): string {
   return `start each node of the group once with ${named("MEMBERS")}=${members.join(",")}`;
 }
 
-/** The settings of a group, either configured on a node or stored in the group. */
-export interface MembershipSettings {
-  /** The members' URLs. */
-  readonly members: readonly string[];
-  readonly writeQuorum: number;
-}
-
 /**
- * Returns a warning for each setting of this node that differs from the group's. `moved` holds the
- * members' new addresses if they seem to have moved; see configuredMembers.
+ * Returns a warning if the members in this node's settings differ from the group's. `moved` holds
+ * the members' new addresses if they seem to have moved; see configuredMembers.
  */
-export function settingsThatDiffer(
-  configured: MembershipSettings,
-  group: MembershipSettings,
+export function membersThatDiffer(
+  configured: readonly string[],
+  stored: readonly string[],
   moved?: readonly string[],
-): string[] {
-  const sentences: string[] = [];
-  const unknown = without(configured.members, group.members);
-  const leftOut = without(group.members, configured.members);
-  if (unknown.length > 0 || leftOut.length > 0) {
-    const differences = [
-      ...(unknown.length > 0 ? [`include the non-members ${unknown.join(", ")}`] : []),
-      ...(leftOut.length > 0 ? [`omit the members ${leftOut.join(", ")}`] : []),
-    ];
-    const orMove = moved === undefined ? "" : `, or, if they have moved, ${howToMove(moved)}`;
-    sentences.push(
-      `${named("ADDRESS")} and ${named("FOLLOWERS")} ${differences.join(" and ")}. This is ` +
-        `ignored, because a group keeps its stored members: ${group.members.join(", ")}. Start ` +
-        `its nodes at these addresses${orMove}; to add or remove one, use kvnode member.`,
-    );
-  }
-  if (configured.writeQuorum !== group.writeQuorum) {
-    sentences.push(
-      `${named("WRITE_QUORUM")} is ${configured.writeQuorum}, but it is ignored because the ` +
-        `group already has a write quorum of ${group.writeQuorum}. Change it with PATCH /config.`,
-    );
-  }
-  return sentences;
+): string | undefined {
+  const unknown = without(configured, stored);
+  const leftOut = without(stored, configured);
+  const differences = [
+    ...(unknown.length > 0 ? [`include the non-members ${unknown.join(", ")}`] : []),
+    ...(leftOut.length > 0 ? [`omit the members ${leftOut.join(", ")}`] : []),
+  ];
+  if (differences.length === 0) return undefined;
+  const orMove = moved === undefined ? "" : `, or, if they have moved, ${howToMove(moved)}`;
+  return (
+    `${named("ADDRESS")} and ${named("FOLLOWERS")} ${differences.join(" and ")}. This is ` +
+    `ignored, because a group keeps its stored members: ${stored.join(", ")}. Start its nodes ` +
+    `at these addresses${orMove}; to add or remove one, use kvnode member.`
+  );
 }
 
 function without(addresses: readonly string[], others: readonly string[]): string[] {

@@ -9,6 +9,7 @@ import type { ReadLevel } from "../contracts/interfaces/service.ts";
 import type { CreateFile, Storage, StoredGroup } from "../contracts/interfaces/storage.ts";
 import type { Assignment } from "../contracts/protocol/assignment.ts";
 import type { DiskStatus } from "../contracts/protocol/disk.ts";
+import type { StoredQuorumSetting } from "../contracts/protocol/group-record.ts";
 import type { HelloMessage } from "../contracts/protocol/messages.ts";
 import type { Build } from "../contracts/protocol/replica-state.ts";
 import type { Entry } from "../entries/formats/entry.ts";
@@ -70,7 +71,7 @@ export interface NodeSettings extends GroupSettings, MemorySettings, LabSettings
   readonly role: "leader" | "follower" | "worker";
   /** The followers' URLs. Ignored on a follower. */
   readonly followers: readonly string[];
-  /** The initial write quorum of a new group. */
+  /** The write quorum of a new group. In an existing group, see node/quorum-setting.ts. */
   readonly writeQuorum: number;
   /** Whether `writeQuorum` is the default, which follows the number of voters. */
   readonly defaultQuorum: boolean | undefined;
@@ -138,6 +139,8 @@ export interface GroupOptions extends GroupSettings, Environment {
         readonly defaultQuorum?: boolean | undefined;
       }
     | undefined;
+  /** What an empty node records of its WRITE_QUORUM. Undefined on a worker. */
+  readonly quorumSetting?: StoredQuorumSetting | undefined;
   readonly stored: StoredGroup | undefined;
   /** The stored data of this group belongs to an older replica number and must be discarded. */
   readonly discards?: boolean;

@@ -186,8 +186,9 @@ export const SETTINGS = {
     meaning:
       "How many followers must acknowledge a write before it succeeds, from 0 to the number of " +
       "followers. In a partitioned cluster, it counts the primary too, ranges from 1 to " +
-      "REPLICAS, and can't be changed. A group stores the value when it is created; change it " +
-      "later with kvnode quorum. If you never set the quorum, it follows the number of voters.",
+      "REPLICAS, and can't be changed. In a group, a value that differs from the node's previous " +
+      "start applies once that node leads; kvnode quorum needs no restart. If you never set the " +
+      "quorum, it follows the number of voters.",
   }),
   CONTROLLER: setting(kind("list", parseControllers), {
     field: "controllers",

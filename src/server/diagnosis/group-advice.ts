@@ -27,6 +27,7 @@ import {
   type TlsFlags,
 } from "./note.ts";
 import { pairWarnings } from "./pairs.ts";
+import { pendingQuorumNotes } from "./pending-quorum.ts";
 import { type Answering, planRecovery, type Recovery, rolledBackOf, votersOf } from "./recovery.ts";
 import { resourceWarnings } from "./resources.ts";
 
@@ -404,6 +405,7 @@ export function notesOf(group: Group, flags: TlsFlags): Note[] {
     ...reportsOf(holders, ({ possibleLoss }) => possibleLoss.map((loss) => `warning: ${loss}`)),
     ...reportsOf(holders, earlierSaves),
     ...reportsOf(nodes, repairs),
+    ...pendingQuorumNotes(group, flags),
     quorumWarning(group, flags),
     slowLeaderAdvice(group, flags),
     recoveryAdvice(group, flags),

@@ -124,6 +124,7 @@ export const MEMBER_STATUS = {
   promised: whole(1, "The highest epoch that the node has voted for or followed."),
   ...POSITION,
   writeQuorum: orNull(whole(3, "On a follower, the last one that a leader has sent, if any.")),
+  pendingQuorum: rare(whole(2, "The node's changed WRITE_QUORUM, until it applies.")),
   followers: list(FOLLOWER, "Empty on a follower."),
   members: texts([LEADER_URL, FOLLOWER_URL], "The voters. Empty until the node joins a group."),
   learners: optional(texts([], "The members that are joining or read-only, and do not vote.")),

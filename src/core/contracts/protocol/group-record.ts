@@ -80,6 +80,14 @@ export const EPOCHS_KEPT = 16;
  */
 export type RolledBackState = Pick<GroupRecord, "syncedEpoch" | "watermark" | "commitWatermark">;
 
+/** A node's WRITE_QUORUM; see replication/node/quorum-setting.ts. */
+export interface StoredQuorumSetting {
+  /** The value at the node's last start, or null if it was unset. */
+  readonly value: number | null;
+  /** A change that has not applied yet, and the group's decision that it is to replace. */
+  readonly pending?: { readonly target: number; readonly replaces: string } | undefined;
+}
+
 export interface GroupRecord {
   /** Undefined until this node has joined a group. */
   readonly identity: GroupIdentity | undefined;
@@ -134,6 +142,8 @@ export interface GroupRecord {
    * group. An empty node that restarts keeps only this field and, if this field is set, its vote.
    */
   readonly admittedTo?: readonly string[] | undefined;
+  /** Absent on a worker, and in the data of release 1.0.0-rc.2 and earlier. */
+  readonly quorumSetting?: StoredQuorumSetting | undefined;
   /** The node's feature level. Set only in the record of the pseudo-group LEVEL_GROUP. */
   readonly featureLevel?: number;
   /** The node's snapshot files. Set only in the record of the pseudo-group FILES_GROUP. */

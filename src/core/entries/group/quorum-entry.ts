@@ -52,7 +52,7 @@ export interface QuorumState extends QuorumTerms {
  * The JSON value of the quorum entry. Its field names are part of the file format and the protocol.
  */
 type StoredQuorum = Record<"writes" | "takeovers" | "target", number> &
-  Pick<QuorumState, "revert" | "defaultQuorum" | "membership">;
+  Pick<QuorumState, "revert" | "defaultQuorum" | "membership"> & { decision?: string | undefined };
 
 export function stableQuorum(followers: number): QuorumState {
   return { writes: followers, elections: followers, target: followers };
@@ -82,7 +82,8 @@ export function isStable({ writes, elections, target }: QuorumState): boolean {
   return writes === target && elections === target;
 }
 
-export function quorumToValue(quorum: QuorumState): string {
+/** `decision` is given if the entry only continues an earlier decision; see `decisionOf`. */
+export function quorumToValue(quorum: QuorumState, decision?: string): string {
   const { writes, elections, target, revert, defaultQuorum, membership } = quorum;
   return JSON.stringify({
     writes,
@@ -91,15 +92,17 @@ export function quorumToValue(quorum: QuorumState): string {
     revert: revert && { target: revert.target, defaultQuorum: revert.defaultQuorum },
     defaultQuorum: (defaultQuorum && membership === undefined) || undefined,
     membership,
+    decision,
   } satisfies StoredQuorum);
 }
 
 /** Checks the parsed value of a quorum entry from another node. Unknown fields are allowed. */
 export function isStoredQuorum(value: unknown): boolean {
-  const { writes, takeovers, target, revert, ...rest } = Object(value);
+  const { writes, takeovers, target, revert, decision = "", ...rest } = Object(value);
   return (
     [writes, takeovers, target].every(isFollowerCount) &&
     takeovers <= writes &&
+    typeof decision === "string" &&
     (revert === undefined ||
       (isFollowerCount(revert?.target) && typeof revert.defaultQuorum === "boolean")) &&
     (rest.membership === undefined
@@ -117,6 +120,22 @@ export function quorumOf(entry: Entry | undefined, firstQuorum: number): QuorumS
   if (entry?.value === undefined) {
     return stableQuorum(firstQuorum);
   }
-  const { takeovers, ...others } = JSON.parse(entry.value) as StoredQuorum;
+  const { takeovers, decision: _, ...others } = JSON.parse(entry.value) as StoredQuorum;
   return { ...others, elections: takeovers };
+}
+
+/** The quorum that remains when changes in progress are complete, and temporary ones undone. */
+export function lastingQuorum({ revert, target }: QuorumState): number {
+  return revert?.target ?? target;
+}
+
+/**
+ * Identifies the last decision on the lasting quorum, by the version of the entry that made it. The
+ * number of followers could not, because the quorum may have changed and changed back. An entry
+ * that decides nothing, such as a new member's, names the decision before it. Below feature level 8
+ * none does, so each counts as a decision.
+ */
+export function decisionOf(entry: Entry | undefined): string {
+  if (entry?.value === undefined) return "0.0";
+  return (JSON.parse(entry.value) as StoredQuorum).decision ?? `${entry.epoch}.${entry.sequence}`;
 }

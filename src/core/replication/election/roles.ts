@@ -21,7 +21,7 @@ import type { Member, PeerLink } from "../../links/peer-link.ts";
 import { PeerLinks } from "../../links/peer-links.ts";
 import type { FollowedLeader } from "../follower/group-follower.ts";
 import { givesWay } from "../founding.ts";
-import { settingsThatDiffer } from "../members.ts";
+import { membersThatDiffer } from "../members.ts";
 import * as advice from "../membership/advice.ts";
 import { isPlausible } from "../plausible.ts";
 import { see } from "../votes.ts";
@@ -114,7 +114,7 @@ export class Roles {
     this.#considerCampaign();
   }
 
-  /** Warns once if this node's settings differ from the members or write quorum of its group. */
+  /** Warns once if this node's settings differ from the members of its group. */
   #checkSettings(): void {
     const { record, empty, quorum, options } = this.#state;
     const { bootstrap, logger } = options;
@@ -126,10 +126,9 @@ export class Roles {
       // After a membership change, the original settings are expected to differ, so do not warn.
       return;
     }
-    const stored = { ...record.identity, writeQuorum: quorum.target };
-    for (const reason of settingsThatDiffer(bootstrap, stored, movedMembers(this.#state))) {
-      logger.warn("settings.differ", { reason });
-    }
+    const moved = movedMembers(this.#state);
+    const reason = membersThatDiffer(bootstrap.members, record.identity.members, moved);
+    if (reason !== undefined) logger.warn("settings.differ", { reason });
   }
 
   /** Starts a manual election, and resolves when this node is leader. */

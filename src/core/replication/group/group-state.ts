@@ -101,7 +101,7 @@ export class GroupState {
       this.schedule();
       return false;
     });
-    const { stored, random, copy } = options;
+    const { stored, random, copy, quorumSetting } = options;
     const empty = emptyRecord(randomId(random), copy);
     let known = stored === undefined ? empty : { ...empty, ...stored.record };
     if (INJECTED_BUG === "old-copy-kept") known = { ...known, copy };
@@ -110,7 +110,8 @@ export class GroupState {
     const { incarnation } = known.syncedEpoch > 0 ? known : empty;
     const { admittedTo, promised, before } = known;
     const admission = admittedTo && { admittedTo, promised, before };
-    const record = remembers ? { ...known, incarnation } : { ...empty, ...admission };
+    const fresh = { ...empty, ...admission, quorumSetting };
+    const record = remembers ? { ...known, incarnation } : fresh;
     this.#keeper = new RecordKeeper(record, () => this.clock.toStore());
     const contents = remembers && stored ? contentsOf(stored) : undefined;
     this.#follower = this.#createFollower(contents);
@@ -284,7 +285,8 @@ export class GroupState {
   #becomeEmpty(replica: Replica): void {
     const { promised, before } = this.record;
     this.resetFollower({ epoch: 0, replica, watermark: 0, commitWatermark: 0 });
-    this.update({ ...emptyRecord(randomId(this.options.random)), promised, before });
+    const { random, quorumSetting } = this.options;
+    this.update({ ...emptyRecord(randomId(random)), promised, before, quorumSetting });
     this.schedule();
   }
 

@@ -9,7 +9,7 @@ import { Owner } from "#base/scheduling/owner.ts";
 import type { ReplicaUpkeep } from "../../contracts/api/status.ts";
 import type { GroupChange } from "../../contracts/interfaces/storage.ts";
 import type { Assignment, ClusterIdentity } from "../../contracts/protocol/assignment.ts";
-import type { GroupRecord } from "../../contracts/protocol/group-record.ts";
+import type { GroupRecord, StoredQuorumSetting } from "../../contracts/protocol/group-record.ts";
 import type { ReplicaReport } from "../../contracts/protocol/heartbeat.ts";
 import type { DialerMessage } from "../../contracts/protocol/messages.ts";
 import type { QuorumState } from "../../entries/group/quorum-entry.ts";
@@ -140,6 +140,11 @@ export class Group implements Participant {
       state.update(result);
       state.schedule();
     }
+  }
+
+  storeQuorumSetting(quorumSetting: StoredQuorumSetting): void {
+    this.#state.update({ ...this.record, quorumSetting });
+    this.#state.schedule();
   }
 
   get empty(): boolean {

@@ -29,13 +29,12 @@ import type { ReplicaContents } from "../replica-contents.ts";
 import { BarrierAnswers } from "./barrier-answers.ts";
 import { HolderWaits } from "./holder-waits.ts";
 import { Joining } from "./joining.ts";
-import { Leader } from "./leader.ts";
+import { Leader, type WantedQuorum } from "./leader.ts";
 import type { GroupLeaderOptions, Leadership } from "./leadership.ts";
 import { LevelCheck } from "./level-check.ts";
 import { MemberChanges } from "./member-changes.ts";
 import { PageSender } from "./page-sender.ts";
 import { LeaderProposer } from "./proposer.ts";
-import type { WantedQuorum } from "./quorum-change.ts";
 import { handingOver } from "./refusals.ts";
 import { Sender } from "./sender.ts";
 
@@ -74,6 +73,7 @@ export class GroupLeader {
       followerCount: options.links.peers.length,
       assigned: leadership.copies.size > 0,
       pageBudget: Math.min(PAGE_BUDGET, 1 + (options.catchUpBytes ?? PAGE_BUDGET)),
+      namesDecisions: () => level.sent >= 8,
     });
     const parts = { ...options, leadership, leader };
     const sender = new Sender(parts);
@@ -81,7 +81,7 @@ export class GroupLeader {
     this.#leader = leader;
     this.#sender = sender;
     this.#pages = pages;
-    const level = new LevelCheck(parts);
+    const level: LevelCheck = new LevelCheck(parts);
     this.#proposer = new LeaderProposer({ ...parts, sender }, level);
     this.engine = this.#proposer.engine;
     const onRemoved = (index: number) => this.#proposer.memory.peerDown(index);
@@ -207,7 +207,16 @@ export class GroupLeader {
     }
     const defaultQuorum = this.#leader.hasDefaultQuorum(this.leadership.identity.defaultQuorum);
     const revert = this.quorum.revert ?? { target: this.quorum.target, defaultQuorum };
-    return this.#askQuorum({ target, force, ...(temporary && { revert }) });
+    return this.#askQuorum({ target, force, temporary, ...(temporary && { revert }) });
+  }
+
+  /** Whether a change to this quorum can start now, without force and without stopping writes. */
+  canChangeQuorum(target: number): boolean {
+    const { availableCount, quorum } = this.#leader;
+    const { changing, settled } = this.memberChanges;
+    const isIdle = changing === undefined && settled && quorum.revert === undefined;
+    const hasFollowers = availableCount >= Math.max(target, quorum.writes);
+    return isIdle && hasFollowers && this.refusal === undefined;
   }
 
   /** Ends a temporary quorum, if there is one. It resolves and rejects like `changeQuorum`. */
@@ -217,7 +226,8 @@ export class GroupLeader {
     // Cap the target at the number of voting followers. Another leader may have written the quorum
     // entry, and this node did not validate the target when the entry arrived.
     const voters = this.#leader.followers.filter(({ learner }) => !learner).length;
-    await this.#askQuorum({ ...revert, target: Math.min(revert.target, voters), force: false });
+    const target = Math.min(revert.target, voters);
+    await this.#askQuorum({ ...revert, target, force: false, temporary: true });
   }
 
   #askQuorum(wanted: WantedQuorum): Promise<void> {

@@ -26,6 +26,7 @@ import type {
 } from "../../contracts/protocol/replica-state.ts";
 import { type Entry, toEntry, type Write } from "../../entries/formats/entry.ts";
 import {
+  decisionOf,
   isStable,
   jointQuorum,
   QUORUM_KEY,
@@ -69,6 +70,21 @@ export interface LeaderOptions extends InitialState {
   readonly assigned?: boolean;
   /** Approximate size of one catch-up page, in UTF-16 code units. */
   readonly pageBudget: number;
+  /** Whether the feature level lets a quorum entry name an earlier decision; see `decisionOf`. */
+  readonly namesDecisions?: () => boolean;
+}
+
+export interface WantedQuorum extends QuorumTerms {
+  readonly target: number;
+  readonly force: boolean;
+  /** Set for a temporary change and for its end, which leave the lasting quorum as it is. */
+  readonly temporary?: boolean;
+}
+
+/** When a quorum entry is accepted, and whether it is a new decision on the lasting quorum. */
+interface QuorumStep {
+  readonly nowMs: number;
+  readonly decides: boolean;
 }
 
 /**
@@ -82,6 +98,7 @@ export class Leader<Waiter> {
   readonly #replica: Replica;
   readonly #pending: PendingWrites<Waiter>;
   readonly #pageBudget: number;
+  readonly #namesDecisions: (() => boolean) | undefined;
   #sequence: number;
   #quorum: QuorumState;
   /** The sequence number of the last entry that changed the quorum; 0 if there is none. */
@@ -102,6 +119,7 @@ export class Leader<Waiter> {
     this.#replica = replica;
     this.#sequence = sequence;
     this.#pageBudget = options.pageBudget;
+    this.#namesDecisions = options.namesDecisions;
     this.#quorum = options.quorum;
     this.#quorumSequence = replica.get(QUORUM_KEY)?.sequence ?? 0;
     this.#assumed = options.quorum.writes;
@@ -211,7 +229,7 @@ export class Leader<Waiter> {
   /** Accepts a step of a membership change. The caller must call `setVoters` in the same turn. */
   changeMembers(quorum: QuorumState, nowMs: number): Entry {
     this.#assumed = quorum.writes;
-    return this.#acceptEntry(quorum, nowMs);
+    return this.#acceptEntry(quorum, { nowMs, decides: quorum.target !== this.#quorum.target });
   }
 
   /**
@@ -284,17 +302,18 @@ export class Leader<Waiter> {
    * Accepts the entry that starts a quorum change (see quorum-entry.ts). With `force`, accepts the
    * final entry right away, even though an election may then miss writes.
    */
-  changeQuorum(change: { target: number; force: boolean; nowMs: number } & QuorumTerms): Entry {
-    const { target, force, nowMs, ...terms } = change;
+  changeQuorum(change: WantedQuorum & { readonly nowMs: number }): Entry {
+    const { target, force, nowMs, temporary = false, ...terms } = change;
+    const step = { nowMs, decides: !temporary };
     const members = this.#followers.filter(({ learner }) => !learner).length;
     invariant(
       target >= 0 && target <= members,
       "the quorum does not exceed the number of followers",
     );
     if (force || INJECTED_BUG === "quorum-early") {
-      return this.#completeChangeTo(target, terms, nowMs);
+      return this.#completeChangeTo(target, terms, step);
     }
-    return this.#acceptQuorum({ ...this.quorumTowards(target), ...terms }, nowMs);
+    return this.#acceptQuorum({ ...this.quorumTowards(target), ...terms }, step);
   }
 
   /** Returns the joint quorum that would apply during a change to this target. */
@@ -308,7 +327,7 @@ export class Leader<Waiter> {
     if (!isDue) return undefined;
     const { target, revert } = this.#quorum;
     const defaultQuorum = this.hasDefaultQuorum() || undefined;
-    return this.#completeChangeTo(target, { revert, defaultQuorum }, nowMs);
+    return this.#completeChangeTo(target, { revert, defaultQuorum }, { nowMs, decides: false });
   }
 
   /**
@@ -495,12 +514,12 @@ export class Leader<Waiter> {
     return lowest;
   }
 
-  #completeChangeTo(target: number, terms: QuorumTerms, nowMs: number): Entry {
+  #completeChangeTo(target: number, terms: QuorumTerms, step: QuorumStep): Entry {
     this.#assumed = target;
-    return this.#acceptQuorum({ ...stableQuorum(target), ...terms }, nowMs);
+    return this.#acceptQuorum({ ...stableQuorum(target), ...terms }, step);
   }
 
-  #acceptQuorum(quorum: QuorumState, nowMs: number): Entry {
+  #acceptQuorum(quorum: QuorumState, step: QuorumStep): Entry {
     const { membership } = this.#quorum;
     // Only a forced quorum change can happen during a joint configuration. It ends the joint
     // configuration, because the old voters may be gone.
@@ -510,18 +529,20 @@ export class Leader<Waiter> {
     };
     const { defaultQuorum = false } = quorum;
     const members = membership && { membership: { ...membership, ...ended, defaultQuorum } };
-    const entry = this.#acceptEntry({ ...quorum, ...members }, nowMs);
+    const entry = this.#acceptEntry({ ...quorum, ...members }, step);
     // Lower the quorum of the pending writes too. What is enough for a new write is also enough for
     // earlier ones.
     this.#pending.lower(quorum.writes);
     return entry;
   }
 
-  #acceptEntry(quorum: QuorumState, nowMs: number): Entry {
+  #acceptEntry(quorum: QuorumState, { nowMs, decides }: QuorumStep): Entry {
     assertRule(quorum.elections <= quorum.writes, "elections assume no more than writes need");
     assertRule(quorum.writes >= this.#assumed, "writes need what any candidate may assume");
     this.#quorum = quorum;
-    const value = quorumToValue(quorum);
+    const continues = !decides && this.#namesDecisions?.() === true;
+    const decision = continues ? decisionOf(this.#replica.get(QUORUM_KEY)) : undefined;
+    const value = quorumToValue(quorum, decision);
     const entry = this.accept([{ key: QUORUM_KEY, value }], nowMs)[0] as Entry;
     this.#quorumSequence = entry.sequence;
     return entry;

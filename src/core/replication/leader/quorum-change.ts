@@ -2,7 +2,8 @@
 
 import { KvError } from "#base/errors.ts";
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
-import { isStable, type QuorumTerms } from "../../entries/group/quorum-entry.ts";
+import { isStable } from "../../entries/group/quorum-entry.ts";
+import type { WantedQuorum } from "./leader.ts";
 import type { ClientWait } from "./reads.ts";
 import { FORCED_QUORUM_RISK, tooFewCanConfirm } from "./refusals.ts";
 import type { SendingParts } from "./sender.ts";
@@ -24,11 +25,6 @@ interface Wait extends ClientWait {
   readonly sequence: number;
   /** The sequence number of the change's final entry, once it exists. */
   readonly endedBy?: number;
-}
-
-export interface WantedQuorum extends QuorumTerms {
-  readonly target: number;
-  readonly force: boolean;
 }
 
 export class QuorumChange {
@@ -58,6 +54,7 @@ export class QuorumChange {
       target === leader.quorum.target && ((isStable(leader.quorum) && !isJoint) || !force);
     const dropsRevert = leader.quorum.revert !== undefined && wanted.revert === undefined;
     if (isSame && !dropsRevert) {
+      if (!wanted.temporary && !isJoint) await this.#confirm();
       return;
     }
     const { writes } = leader.quorumTowards(target);
@@ -92,6 +89,20 @@ export class QuorumChange {
     } else {
       await host.stored();
     }
+  }
+
+  /**
+   * Records the decision to keep the quorum, which cancels a change that is pending on any node
+   * (node/quorum-setting.ts). It does not wait for followers, because their absence is the usual
+   * reason why a change is pending.
+   */
+  #confirm(): Promise<void> {
+    const { leader, leadership, clock, host, sender } = this.#parts;
+    const { target } = leader.quorum;
+    const defaultQuorum = leader.hasDefaultQuorum(leadership.identity.defaultQuorum);
+    const nowMs = clock.nowMs();
+    sender.send([leader.changeQuorum({ target, defaultQuorum, force: false, nowMs })], nowMs);
+    return host.stored();
   }
 
   /**

@@ -52,6 +52,7 @@ import { ConfigRevert } from "./config-revert.ts";
 import { NodeEvents } from "./events.ts";
 import { InboundLinks, type LinkAcceptors } from "./inbound-links.ts";
 import { Leaderless, type LeaderlessState } from "./leaderless.ts";
+import { QuorumSetting, quorumSettingOf } from "./quorum-setting.ts";
 import { RowWriter } from "./row-writer.ts";
 import { Urgency } from "./urgency.ts";
 
@@ -76,6 +77,8 @@ export class Node {
   readonly clock: Owner;
   readonly lab: LabSettings;
   readonly configRevert: ConfigRevert;
+  /** Undefined on a worker. */
+  readonly quorumSetting: QuorumSetting | undefined;
   readonly journal: Journal;
   readonly disk: DiskMonitor;
   readonly memory: Memory;
@@ -178,7 +181,7 @@ export class Node {
     const room = { memory: this.memory, directory: files?.directory };
     this.#images = new Images({ ...parts, ...room, pieceBytes: settings.catchUpBytes });
     this.#rowWriter = files && new RowWriter({ ...parts, files, groups: this.#groups });
-    if (role !== "worker") this.#addOnlyGroup();
+    this.quorumSetting = role === "worker" ? undefined : this.#addOnlyGroup();
   }
 
   #loadLevel(): FeatureLevel {
@@ -207,11 +210,18 @@ export class Node {
     });
   }
 
-  #addOnlyGroup(): void {
+  #addOnlyGroup(): QuorumSetting {
     const { address, followers, role, writeQuorum, defaultQuorum } = this.settings;
     const members = [address, ...followers];
     const bootstrap = role === "leader" ? { members, writeQuorum, defaultQuorum } : undefined;
-    this.#add(ONLY_GROUP, { copy: 0, bootstrap, stored: this.takeStored(ONLY_GROUP) });
+    const quorumSetting = quorumSettingOf(this.settings);
+    this.#add(ONLY_GROUP, {
+      copy: 0,
+      bootstrap,
+      quorumSetting,
+      stored: this.takeStored(ONLY_GROUP),
+    });
+    return new QuorumSetting(this, this.#parts.logger);
   }
 
   /** Asks the node at this address for its state, before it is added to the group. */
@@ -354,7 +364,7 @@ export class Node {
 
   #add(
     group: number,
-    options: Pick<GroupOptions, "copy" | "bootstrap" | "stored" | "discards">,
+    options: Pick<GroupOptions, "copy" | "bootstrap" | "quorumSetting" | "stored" | "discards">,
   ): Group {
     const { logger } = this.#parts;
     const added = new Group({
@@ -394,6 +404,7 @@ export class Node {
   start(): void {
     const { members, role } = this.settings;
     if (members !== undefined && role !== "worker") this.group.moveMembers(members);
+    this.quorumSetting?.start();
     this.clock.scheduler.holds = (ms) => !this.#stopping && this.#urgency.holdsSlowJobs(ms);
     this.#stopTicking = this.clock.every(TICK_EVERY_MS, () => this.#tick());
     for (const group of this.#groups.values()) {
@@ -514,6 +525,7 @@ export class Node {
       group.tick();
     }
     this.configRevert.tick();
+    this.quorumSetting?.check();
     this.memory.tick();
     this.disk.room?.tick();
     this.#images.freeDiskIfShort();

@@ -17,6 +17,7 @@ export function statusOf(node: Node): NodeStatus {
   const { members } = group.roster;
   const { savedFiles, applicants } = node;
   const cannotJoin = applicants.refused;
+  const pendingQuorum = node.quorumSetting?.pending;
   const followers =
     leader &&
     members.flatMap((member) => {
@@ -36,6 +37,7 @@ export function statusOf(node: Node): NodeStatus {
     synced: leader !== undefined || core.synced,
     ...group.watermarks,
     writeQuorum: group.quorum?.writes ?? null,
+    ...(pendingQuorum !== undefined && { pendingQuorum }),
     ...lab,
     keys: group.replica.visibleKeys,
     ...group.upkeep,

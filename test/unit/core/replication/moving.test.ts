@@ -1,6 +1,6 @@
 /** Nodes that restart at an address that their group does not know. */
 import { describe, expect, test } from "bun:test";
-import { settingsThatDiffer } from "#core/replication/members.ts";
+import { membersThatDiffer } from "#core/replication/members.ts";
 import { keptStorages } from "../../../support/in-process/kept-storages.ts";
 import { type Member, startWithKey } from "../../../support/in-process/memory-cluster.ts";
 import { recordedLog } from "../../../support/stand-ins/recorded-log.ts";
@@ -130,7 +130,7 @@ describe("a group whose nodes all restart at new addresses", () => {
 });
 
 test("all names of the loopback address count as the same address", () => {
-  const reported = { members: ["http://localhost:5000", "http://[::1]:5001"], writeQuorum: 1 };
-  const group = { members: ["http://127.0.0.1:5000", "http://127.0.0.1:5001"], writeQuorum: 1 };
-  expect(settingsThatDiffer(reported, group)).toEqual([]);
+  const reported = ["http://localhost:5000", "http://[::1]:5001"];
+  const group = ["http://127.0.0.1:5000", "http://127.0.0.1:5001"];
+  expect(membersThatDiffer(reported, group)).toBeUndefined();
 });

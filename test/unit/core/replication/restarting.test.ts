@@ -99,15 +99,6 @@ describe("a node whose settings differ from its group's", () => {
     return { group, differ };
   }
 
-  test("warns once about a different write quorum, and keeps the group's", async () => {
-    const { group, differ } = await startedWith({ writeQuorum: 2 });
-    expect(group.leader.service.config().writeQuorum).toBe(1);
-    expect(differ()).toEqual([
-      "WRITE_QUORUM is 2, but it is ignored because the group already has a write quorum of 1. " +
-        "Change it with PATCH /config.",
-    ]);
-  });
-
   test("warns about different followers, and keeps the group's", async () => {
     const followers = ["http://follower1", "http://follower3"];
     const { group, differ } = await startedWith({ followers });

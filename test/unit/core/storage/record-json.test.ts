@@ -5,7 +5,7 @@ import { jointQuorum, quorumToValue, stableQuorum } from "#core/entries/group/qu
 import { hashedValueOf } from "#core/entries/indexes/digest.ts";
 import { recordFromJson, recordToJson } from "#core/storage/formats/record-json.ts";
 
-/** A record with every field, as release 0.6 stores it. */
+/** A record with every field, as a node file stores it. */
 const STORED =
   '{"identity":{"life":"group","members":["http://a:1","http://b:1"],"firstQuorum":1,' +
   '"defaultQuorum":true},"slot":1,"memory":"own","copy":0,"promised":7,"before":4,"led":0,' +
@@ -15,7 +15,8 @@ const STORED =
   '[{"slot":0,"memory":"other","promised":7,"synced":4,"sequence":9}]},' +
   '"history":[{"epoch":4,"complete":8,"last":9}],' +
   '"rolledBack":{"synced":4,"watermark":6,"commitWatermark":5},"featureLevel":4,' +
-  '"files":[{"group":0,"name":"1","bytes":512,"checksum":7}],"admittedTo":["http://a:1"]}';
+  '"files":[{"group":0,"name":"1","bytes":512,"checksum":7}],"admittedTo":["http://a:1"],' +
+  '"quorumSetting":{"value":2,"pending":{"target":2,"replaces":"7.3"}}}';
 const RECORD: Required<GroupRecord> = {
   identity: {
     groupId: "group",
@@ -46,6 +47,7 @@ const RECORD: Required<GroupRecord> = {
   featureLevel: 4,
   files: [{ group: 0, name: "1", bytes: 512, checksum: 7 }],
   admittedTo: ["http://a:1"],
+  quorumSetting: { value: 2, pending: { target: 2, replaces: "7.3" } },
 };
 
 test("a group record is read and written with the field names of every node file", () => {
