@@ -54,6 +54,7 @@ import { InboundLinks, type LinkAcceptors } from "./inbound-links.ts";
 import { Leaderless, type LeaderlessState } from "./leaderless.ts";
 import { QuorumSetting, quorumSettingOf } from "./quorum-setting.ts";
 import { RowWriter } from "./row-writer.ts";
+import { checkStoredRole } from "./stored-role.ts";
 import { Urgency } from "./urgency.ts";
 
 /** The group number in a cluster without partitions. */
@@ -133,6 +134,7 @@ export class Node {
     this.memory = new Memory(settings, parts.logger, parts.residentBytes, replicas);
     this.hello = createHello(parts, this);
     this.#stored = new Map([...storage.load()].map((stored) => [stored.group, stored]));
+    checkStoredRole(this.#stored.values(), role);
     const refusals = new LinkRefusals(parts.clock);
     this.refusals = refusals;
     const builds = new Builds({ level: this.#loadLevel(), refusals, logger: parts.logger });

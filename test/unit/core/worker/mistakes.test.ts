@@ -9,6 +9,7 @@ import {
   WorkerPlace,
 } from "../../../support/in-process/memory-partitioned.ts";
 import { putAt } from "../../../support/in-process/writes.ts";
+import { Changing } from "../replication/changing-cluster.ts";
 
 const newStorages = keptStorages();
 const KEYS = Array.from({ length: 16 }, (_, index) => `key${index}`);
@@ -34,8 +35,24 @@ async function startWithData() {
   const createStorage = (id: string) => storages.create(mounts.get(id) ?? id);
   const cluster = await startPartitioned({ workers: 4, createStorage });
   await writeAll(cluster, "1");
-  return { cluster, mounts, root: storages.root };
+  return { cluster, mounts, storages, root: storages.root };
 }
+
+test("a worker and the node of a group refuse each other's directories", async () => {
+  const { cluster, mounts, storages } = await startWithData();
+  const startSingle = (id: string) =>
+    Changing.start(1, {}, { createStorage: () => storages.create(id) });
+  const single = await startSingle("single");
+  await single.outcome(single.write("key", "1"));
+  single.leader.stop();
+  cluster.place("w1").stop();
+  await expect(startSingle("w1")).rejects.toThrow("start this node with CONTROLLER");
+  mounts.set("w1", "single");
+  expect(() => cluster.place("w1").start()).toThrow("start this node without CONTROLLER");
+  mounts.clear();
+  cluster.place("w1").start();
+  await expectEverywhere(cluster, "1");
+});
 
 test("workers refuse swapped directories, and have all data once those are back", async () => {
   const { cluster, mounts } = await startWithData();
