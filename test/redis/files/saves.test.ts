@@ -1,6 +1,15 @@
 /** The commands and rules by which `kvnode redis-server` writes Redis's files. */
 import { expect, test } from "bun:test";
-import { existsSync, mkdirSync, rmSync, statfsSync, writeFileSync } from "node:fs";
+import {
+  chmodSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  rmSync,
+  statfsSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
 import { join } from "node:path";
 import { readRdbFile } from "../../support/data/rdb-files.ts";
 import { runCommands } from "../../support/data/redis-dataset.ts";
@@ -66,6 +75,21 @@ test("a file that appears later is preserved, and a second signal does no harm",
   expect(keysIn(directory, "dump.rdb")).toBe(1);
   const originals = foldersIn(directory, "kvnode-originals").map(redisFilesIn);
   expect(originals).toEqual([{ "dump.rdb": "a backup" }]);
+});
+
+test("kvnode's folders are closed to other users, and Redis's files keep their modes", async () => {
+  const directory = newDirectory();
+  const rightsOfOthers = (name: string) => statSync(join(directory, name)).mode & 0o007;
+  const folders = () => readdirSync(directory).filter((name) => name.startsWith("kvnode-"));
+  mkdirSync(join(directory, "kvnode-data-previous"), 0o755);
+  chmodSync(directory, 0o755);
+  await using node = await start(directory);
+  writeFileSync(join(directory, "dump.rdb"), "a backup");
+  const usual = rightsOfOthers("dump.rdb");
+  await node.ask("SET a 1");
+  await node.stop();
+  expect(folders().map(rightsOfOthers)).toEqual([0, 0, 0]);
+  expect([".", "dump.rdb"].map(rightsOfOthers)).toEqual([0o005, usual]);
 });
 
 test("a failed save leaves SHUTDOWN undone, and fails the exit code of a stop", async () => {

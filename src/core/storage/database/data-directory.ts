@@ -20,6 +20,7 @@ import {
 import { dirname, join } from "node:path";
 import { attempt } from "#base/attempt.ts";
 import { syncDirectory } from "#base/files/drive.ts";
+import { createPrivate, makePrivate } from "#base/files/private.ts";
 import { DATABASE_FILE } from "#base/process/data-names.ts";
 import { named } from "#base/text/terms.ts";
 import { StorageError } from "../../contracts/interfaces/storage.ts";
@@ -33,6 +34,8 @@ export const SNAPSHOT_PREFIX = "kvnode.snapshot-";
 /** Matches exactly the names that a node gives its snapshots. Other files may be an operator's. */
 const SNAPSHOT_NAME = /^kvnode\.snapshot-(image-)?[1-9]\d*$/;
 const OWN_NAME = /^kvnode\.((db(\.new)?|lock)(-wal|-shm|-journal)?|log-[01]|image|torn)$/;
+/** Also matches the files that a node leaves for its operator, and no longer uses. */
+const DATA_NAME = /^(kvnode\.(db|lock|log-|image|torn|snapshot-)|lost-writes-)/;
 
 export function snapshotsIn(directory: string): string[] {
   const names = attempt(() => readdirSync(directory)) ?? [];
@@ -94,6 +97,7 @@ export function openDataDirectory(
   const path = join(directory, DATABASE_FILE);
   const lock = lockDirectory(directory, nodeId, () => makeRoom?.(path));
   try {
+    keepFromOthers(directory);
     if (existsSync(path)) {
       run(`${path} can't be read`, () => checkFile(path, schema));
       // A crash may have left a part of a rewrite.
@@ -116,6 +120,16 @@ function makeDirectory(directory: string): void {
   for (let made = directory; made.length >= first.length; made = dirname(made)) {
     syncDirectory(dirname(made));
   }
+}
+
+/**
+ * Closes the data to other users. A directory that holds anything else, such as a home directory,
+ * is not the node's own, and keeps its mode.
+ */
+function keepFromOthers(directory: string): void {
+  const names = attempt(() => readdirSync(directory)) ?? [];
+  for (const name of names) if (DATA_NAME.test(name)) makePrivate(join(directory, name));
+  if (names.every((name) => DATA_NAME.test(name) || name === "lost+found")) makePrivate(directory);
 }
 
 function checkFile(path: string, schema: Schema): void {
@@ -147,6 +161,7 @@ function createDatabase(path: string, schema: Schema): void {
   const unfinished = unfinishedPathOf(path);
   try {
     removeUnfinished(path);
+    createPrivate(unfinished);
     const database = new Database(unfinished, { create: true, readwrite: true });
     try {
       database.transaction(() => createTables(database, schema))();

@@ -6,6 +6,7 @@
 import { ptr } from "bun:ffi";
 import { closeSync, constants, ftruncateSync, writeSync } from "node:fs";
 import { own, syncData } from "#base/files/drive.ts";
+import { PRIVATE_FILE } from "#base/files/private.ts";
 import { openFile } from "#base/net/open-files.ts";
 
 /** O_DIRECT requires file offsets, lengths and memory addresses to be multiples of this. */
@@ -28,7 +29,7 @@ export class DirectFile {
   constructor(path: string) {
     const direct = openDirect(path);
     this.#direct = direct !== undefined;
-    this.#handle = direct ?? openFile(path, "w");
+    this.#handle = direct ?? openFile(path, "w", PRIVATE_FILE);
   }
 
   /** Returns once the bytes are durable. Their length and position must be whole blocks. */
@@ -53,7 +54,7 @@ function openDirect(path: string): number | undefined {
   if (O_DIRECT === undefined) return undefined;
   let handle: number | undefined;
   try {
-    handle = openFile(path, O_CREAT | O_TRUNC | O_WRONLY | O_DIRECT | O_DSYNC, 0o644);
+    handle = openFile(path, O_CREAT | O_TRUNC | O_WRONLY | O_DIRECT | O_DSYNC, PRIVATE_FILE);
     const block = allocateAligned(BLOCK_BYTES);
     writeSync(handle, block, 0, BLOCK_BYTES, BLOCK_BYTES);
     return handle;

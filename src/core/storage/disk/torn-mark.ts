@@ -7,13 +7,14 @@ import { existsSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { attempt } from "#base/attempt.ts";
 import { syncDirectory } from "#base/files/drive.ts";
+import { PRIVATE_FILE } from "#base/files/private.ts";
 import type { StorageError } from "../../contracts/interfaces/storage.ts";
 import { damageError, RECOVERY_ADVICE } from "./disk-error.ts";
 
 const markIn = (directory: string) => join(directory, "kvnode.torn");
 
 export function markTorn(directory: string): void {
-  writeFileSync(markIn(directory), "");
+  writeFileSync(markIn(directory), "", { mode: PRIVATE_FILE });
   syncDirectory(directory);
 }
 

@@ -3,8 +3,10 @@
  * to speed up the next start; see DESIGN.md. The directory must be locked and the database closed.
  * Nothing is synced, because an image counts only if it is whole and has the hash of the database.
  */
-import { closeSync, existsSync, openSync, readSync, statSync } from "node:fs";
+
+import { closeSync, existsSync, openSync, readSync } from "node:fs";
 import { dirname } from "node:path";
+import { modeLike } from "#base/files/private.ts";
 import { named } from "#base/text/terms.ts";
 import { Replica } from "../../entries/replica.ts";
 import { imagePathOf, logPathsOf, removeImage } from "../database/data-directory.ts";
@@ -40,7 +42,7 @@ export function writeImage(image: Image, context: ImageContext, isLate: () => bo
   let hash = hashing.next();
   for (; !hash.done; hash = hashing.next()) if (isLate()) hashing.return(0);
   checkTime();
-  const handle = openSync(imagePathOf(databasePath), "w", statSync(databasePath).mode & 0o777);
+  const handle = openSync(imagePathOf(databasePath), "w", modeLike(databasePath));
   try {
     const to = new FrameWriter(handle, checkTime);
     to.numbers(build, maxMemoryBytes, hash.value, image.unverifiedStarts, image.replicas.size);

@@ -1,7 +1,9 @@
 /** The files `kvnode.snapshot-NAME` in a data directory. */
-import { closeSync, constants, readSync, statSync } from "node:fs";
+
+import { closeSync, constants, readSync } from "node:fs";
 import { join } from "node:path";
 import { own, syncDirectory, syncFile } from "#base/files/drive.ts";
+import { modeLike } from "#base/files/private.ts";
 import { openFile } from "#base/net/open-files.ts";
 import { DATABASE_FILE } from "#base/process/data-names.ts";
 import type { Directory, FilesLost, StorageError } from "../../contracts/interfaces/storage.ts";
@@ -36,7 +38,7 @@ export function snapshotDirectory(
 
   function withFile(name: string, flags: number, use: (handle: number) => void): void {
     try {
-      const handle = openFile(pathOf(name), flags, statSync(databasePath).mode & 0o777);
+      const handle = openFile(pathOf(name), flags, modeLike(databasePath));
       try {
         use(handle);
       } finally {

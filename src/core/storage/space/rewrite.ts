@@ -7,8 +7,9 @@
  */
 
 import { Database } from "bun:sqlite";
-import { chmodSync, statSync } from "node:fs";
+import { chmodSync } from "node:fs";
 import { syncPath } from "#base/files/drive.ts";
+import { createPrivate, modeLike } from "#base/files/private.ts";
 import type { Entry } from "../../entries/formats/entry.ts";
 import { entrySizeOf } from "../../entries/formats/packed-entry.ts";
 import { compareKeys } from "../../entries/keys/key-order.ts";
@@ -51,9 +52,10 @@ export class Rewrite implements Mirror {
     this.#source = source;
     this.#sourcePath = sourcePath;
     removeUnfinished(sourcePath);
+    createPrivate(unfinishedPathOf(sourcePath));
     const database = new Database(unfinishedPathOf(sourcePath), { create: true, readwrite: true });
     try {
-      chmodSync(database.filename, statSync(sourcePath).mode);
+      chmodSync(database.filename, modeLike(sourcePath));
       database.run("PRAGMA locking_mode = EXCLUSIVE");
       database.run("PRAGMA journal_mode = OFF");
       database.run(`PRAGMA synchronous = ${deferral.isOn() ? "OFF" : "FULL"}`);

@@ -1,5 +1,6 @@
 /** The backup copies of Redis's files that kvnode keeps. Restarts never make duplicates. */
 import { dirname, join, relative } from "node:path";
+import { makePrivate } from "#base/files/private.ts";
 import type { Logger } from "#base/logging/log.ts";
 import { CommandError, EXIT } from "#base/process/exit-code.ts";
 import { roundBytes } from "#base/text/bytes.ts";
@@ -15,6 +16,10 @@ const LAST_SAVE = "kvnode-last-save";
 
 export function originalsIn({ directory }: FileSettings): string[] {
   return namesIn(directory).flatMap((it) => (it.startsWith(ORIGINALS) ? join(directory, it) : []));
+}
+
+export function isCopyFolder(name: string): boolean {
+  return name.startsWith(ORIGINALS) || name === LAST_SAVE;
 }
 
 /** Resolves to the `kvnode-originals-…` folder that has a copy of all these files, if any. */
@@ -70,6 +75,8 @@ async function copyTo(folder: string, { directory }: FileSettings, all: readonly
   const folders = new Set([draft]);
   try {
     await disk.remove(draft);
+    await disk.makeDirectory(draft);
+    makePrivate(draft);
     for (const { paths, tail } of all) {
       for (const path of paths) {
         const copy = join(draft, relative(directory, path));

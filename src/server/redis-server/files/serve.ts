@@ -39,6 +39,7 @@ import { StagingStorage } from "./staging-storage.ts";
 import {
   completeKeep,
   completeLoad,
+  keepFoldersPrivate,
   prepareStart,
   recover,
   type Start,
@@ -69,6 +70,7 @@ export async function serveWithFiles(
   // A signal during the recovery takes effect once the node starts.
   let signal: NodeJS.Signals | undefined;
   if (input.embedder === undefined) void catchStopSignals().then((caught) => (signal = caught));
+  keepFoldersPrivate(files);
   const isLocking =
     (persists(files) && !isMember) || (await Promise.try(wasUsed, files).catch(refuse));
   if (isLocking) {

@@ -3,13 +3,14 @@ import { randomBytes } from "node:crypto";
 import { accessSync, constants, existsSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { attempt } from "#base/attempt.ts";
+import { makePrivate } from "#base/files/private.ts";
 import type { Logger } from "#base/logging/log.ts";
 import { DATA_FOLDER, DATABASE_FILE } from "#base/process/data-names.ts";
 import type { StorageError } from "#core/contracts/interfaces/storage.ts";
 import { MARKS } from "../../serving/marks.ts";
 import { type FileSettings, persists } from "../file-settings.ts";
 import { howToChooseSave, refusalFor } from "./choices.ts";
-import { keepLastSave, originalsIn, preserve } from "./copies.ts";
+import { isCopyFolder, keepLastSave, originalsIn, preserve } from "./copies.ts";
 import { currentFormat, decide } from "./decide.ts";
 import { disk, ignoreFullDisk, namesIn, stamped } from "./disk.ts";
 import { FORMATS, type Format, type Found } from "./found.ts";
@@ -41,6 +42,14 @@ export function wasUsed({ directory }: FileSettings): boolean {
   return [DATA_FOLDER, REPLACED_FOLDER].some((name) => namesIn(join(directory, name)).length > 0);
 }
 
+/** Closes kvnode's folders in `dir` to other users. Redis's own files keep their modes. */
+export function keepFoldersPrivate({ directory }: FileSettings): void {
+  for (const name of attempt(() => namesIn(directory)) ?? []) {
+    const isData = name === DATA_FOLDER || name.startsWith(`${DATA_FOLDER}-`);
+    if (isData || isCopyFolder(name)) makePrivate(join(directory, name));
+  }
+}
+
 /**
  * Decides whether to keep kvnode's data or to load Redis's files, and prepares the data directory.
  * Call it under the lock of `dir`, after `recover`. Throws UsageError if the start is refused.
@@ -65,6 +74,7 @@ export async function prepareStart(files: FileSettings, failure?: StorageError):
   if (persists(files)) {
     if (namesIn(data).length > 0) await disk.rename(data, join(directory, REPLACED_FOLDER));
     await disk.makeDirectory(data);
+    makePrivate(data);
     await disk.sync(directory);
     disk.mark(join(data, MARKS.loading));
     await disk.sync(data);
