@@ -17,9 +17,13 @@ COPY --from=build /build/LICENSE /build/LICENSES-OF-OTHERS /usr/share/doc/kvnode
 LABEL org.opencontainers.image.title="kvnode" \
   org.opencontainers.image.description="A replicated key-value store. Licenses: /usr/share/doc" \
   org.opencontainers.image.licenses="MIT AND LGPL-2.0-or-later AND LicenseRef-LICENSES-OF-OTHERS"
-# For DATA_DIR=/data. A new volume inherits its owner from this directory.
+# A new volume inherits its owner from this directory.
 COPY --from=build --chown=10001:10001 /build/data /data
 VOLUME /data
+ENV DATA_DIR=/data
+# Other containers and published ports count as other machines, which a node without HOST or
+# credentials refuses. The user decides who reaches the container.
+ENV HOST=0.0.0.0
 # A numeric ID needs no user account in the base image.
 USER 10001:10001
 # Do not cache DNS results: a restarted container may get another container's old IP address.

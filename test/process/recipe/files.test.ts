@@ -93,6 +93,8 @@ describe("the files in deploy", () => {
     const port = Number(/^EXPOSE (\d+)$/m.exec(dockerfile)?.[1]);
     const user = Number(/^USER (\d+):/m.exec(dockerfile)?.[1]);
     const volume = /^VOLUME (\S+)$/m.exec(dockerfile)?.[1] ?? "";
+    expect(dockerfile).toContain(`\nENV DATA_DIR=${volume}\n`);
+    expect(dockerfile).toContain("\nENV HOST=0.0.0.0\n");
     expect(pod?.securityContext.runAsUser).toBe(user);
     expect(container?.image).toBe("kvnode");
     expect(container?.ports[0]?.containerPort).toBe(port);
