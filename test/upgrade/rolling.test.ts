@@ -1,5 +1,6 @@
 /** Rolling upgrades from the last release, under load. */
 import { describe, test } from "bun:test";
+import { join } from "node:path";
 import { FEATURE_LEVEL_MAX } from "#core/contracts/protocol/protocol.ts";
 import { KVNODE_COMMAND } from "../support/processes/kvnode-process.ts";
 import { byTier, LONG_SUITE } from "../support/runner/tier.ts";
@@ -8,12 +9,14 @@ import {
   clusterOf,
   failoverGroupOf,
   groupOf,
+  newDirectory,
   PATIENT_FAILOVER,
   QUICK_HEARTBEATS,
   type Storage,
   UPGRADE_MS,
   useFleets,
 } from "./deployments.ts";
+import type { Place } from "./fleet.ts";
 import { commandOf, LEVELS, PREVIOUS, useReleases } from "./releases.ts";
 import { type Order, RollingUpgrade } from "./rolling-upgrade.ts";
 
@@ -76,3 +79,30 @@ describe.if(isAvailable && LONG_SUITE)("a node of the last release without data"
     await contents.check(fleet);
   });
 });
+
+// These nodes now get a default directory, which is empty at their first start.
+test.if(isAvailable && LONG_SUITE).each([
+  ["a designated leader", () => groupOf("in memory")],
+  ["automatic failover", () => failoverGroupOf("in memory", PATIENT_FAILOVER)],
+  ["a controller", () => clusterOf("in memory", QUICK_HEARTBEATS)],
+])(
+  "nodes that ran in memory with %s store their data after a rolling upgrade",
+  async (_, fleetOf) => {
+    const fleet = fleetOf();
+    const root = newDirectory();
+    const onDisk = ({ id, env }: Place) => ({ DATA_DIR: env.DATA_DIR ?? join(root, id) });
+    await fleet.startAll(commandOf(PREVIOUS));
+    await fleet.untilLevel(LEVELS[PREVIOUS]);
+    const contents = new Contents();
+    await contents.add(fleet, PREVIOUS);
+    for (const place of fleet.places) {
+      await fleet.restart(place, KVNODE_COMMAND, { env: onDisk(place) });
+      await fleet.entry();
+    }
+    await fleet.killAll();
+    for (const place of fleet.places) fleet.start(place, KVNODE_COMMAND, onDisk(place));
+    await fleet.entry();
+    await contents.check(fleet);
+  },
+  UPGRADE_MS,
+);

@@ -1,6 +1,6 @@
 /** Decides where a node keeps its data: in DATA_DIR, in a default directory, or only in memory. */
 import { existsSync } from "node:fs";
-import { join, resolve } from "node:path";
+import { dirname, join, resolve } from "node:path";
 import { DATA_FOLDER, DATABASE_FILE, IN_MEMORY, NODES_FOLDER } from "#base/process/data-names.ts";
 import { named } from "#base/text/terms.ts";
 import { parseDirectory, unquote } from "./paths.ts";
@@ -30,6 +30,10 @@ export function nodeDirectory({ DATA_DIR, NODE_ID }: Given, port: number): strin
   // The names `.` and `..` would lead out of the node's own folder. No name contains a `%`.
   const folder = NODE_ID?.replace(/^\.+$/, (dots) => "%2E".repeat(dots.length));
   return resolve(NODES_FOLDER, folder ?? `node-${port}`);
+}
+
+export function isDefaultDirectory(directory: string): boolean {
+  return dirname(directory) === resolve(NODES_FOLDER);
 }
 
 export function controllerDirectory({ DATA_DIR }: Given, nodeId: string): string {

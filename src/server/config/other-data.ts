@@ -4,11 +4,14 @@
  * another command.
  */
 
-import { existsSync } from "node:fs";
-import { join } from "node:path";
+import { existsSync, readdirSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { attempt } from "#base/attempt.ts";
 import { DATA_FOLDER, DATABASE_FILE, GROUP_DIRECTORY } from "#base/process/data-names.ts";
-import { kvnode } from "#base/text/terms.ts";
+import { kvnode, named } from "#base/text/terms.ts";
 import { shellWord } from "#base/text/words.ts";
+import { isDefaultDirectory } from "./data-directory.ts";
+import type { Settings } from "./settings.ts";
 
 /** Each way to run kvnode, with a folder in which only it keeps a database. */
 const LAYOUTS = {
@@ -55,5 +58,28 @@ export function adviceForOtherData(
     `A new store starts in ${directory}, without the other data there. ${uses.join(" ")} ` +
     `To copy such data, run \`${kvnode("backup FILE")}\` against its store, and then ` +
     `\`${kvnode("restore FILE")}\` against the new store while that is empty.`
+  );
+}
+
+/** Like `adviceForOtherData`, for the node that `kvnode serve` is about to start. */
+export function adviceForNewNode(settings: Settings): string | undefined {
+  const { dataDirectory: directory } = settings;
+  if (directory === undefined) return undefined;
+  // The nodes of a group expect each other's directories beside their own.
+  const isSingle = settings.role === "leader" && settings.followers.length === 0;
+  const isNew = isSingle && isDefaultDirectory(directory) && !existsSync(directory);
+  return isNew ? adviceForSiblings(directory) : adviceForOtherData(directory, "node");
+}
+
+/** Another PORT or NODE_ID means another default directory, so the data seems to be gone. */
+function adviceForSiblings(directory: string): string | undefined {
+  const parent = dirname(directory);
+  const names = (attempt(() => readdirSync(parent)) ?? []).sort();
+  const others = names.filter((name) => existsSync(join(parent, name, DATABASE_FILE)));
+  if (others.length === 0) return undefined;
+  return (
+    `A new store starts in ${directory}; if this node ran with another ${named("PORT")} or ` +
+    `${named("NODE_ID")} before, set ${named("DATA_DIR")} to its directory in ${parent}: ` +
+    `${others.join(", ")}.`
   );
 }

@@ -177,6 +177,7 @@ describe("kvnode cluster", () => {
 
   test("exits with 1 when every node has exited", async () => {
     const { cluster, pids } = await startCluster(1);
+    await cluster.untilPrinted("Their data is then lost, unless you start with --data-dir.");
     for (const pid of pids) process.kill(pid, "SIGKILL");
     const { code, stderr } = await cluster.finished;
     expect(code).toBe(1);

@@ -3,6 +3,7 @@
 import { join } from "node:path";
 import { DATA_FOLDER, IN_MEMORY } from "#base/process/data-names.ts";
 import { availableMemory } from "../../config/max-memory.ts";
+import { unquote } from "../../config/paths.ts";
 import { type ReadSettings, readSettings } from "../../config/read-settings.ts";
 import { type Environment, SettingError } from "../../config/setting.ts";
 import type { GroupNodeSettings } from "../../config/settings.ts";
@@ -164,6 +165,9 @@ function othersOf(
   const others: Parsed = {};
   if (own.DATA_DIR !== undefined && !isMember) {
     throw new SettingError("KVNODE_DATA_DIR is only for members of a group: use dir instead.");
+  }
+  if (unquote(own.DATA_DIR ?? "").toLowerCase() === IN_MEMORY) {
+    throw new SettingError('KVNODE_DATA_DIR must name a directory: for memory, use save "".');
   }
   if (own.DATA_DIR === undefined) {
     others.DATA_DIR = persists(files) ? join(files.directory, DATA_FOLDER) : IN_MEMORY;

@@ -46,7 +46,8 @@ export function printWelcome({ plan, nodes }: RunningCluster, welcome: Welcome, 
     lab !== undefined && !process.stdout.isTTY
       ? `Start here to see the ${what}.\nFaults page: ${lab}`
       : `${colors.bold(`Start here: ${lab ?? `${url}/`}`)} shows the ${what}.`;
-  printLine(`\n${start}\nCtrl-C stops all nodes.`);
+  const loss = plan.directory ? "" : " Their data is then lost, unless you start with --data-dir.";
+  printLine(`\n${start}\nCtrl-C stops all nodes.${loss}`);
 }
 
 export function welcomeToGroup({ settings }: ClusterPlan, group: StartedGroup): Welcome {

@@ -378,6 +378,22 @@ describe("the settings", () => {
     expect(settingsOf({ DATA_DIR: "/data" }).dataDirectory).toBe("/data");
   });
 
+  test.each<[Record<string, string>, string | undefined]>([
+    [{ NODE_ID: "db1", PORT: "5001" }, "kvnode-nodes/db1"],
+    [{ ROLE: "follower", PORT: "5001" }, "kvnode-nodes/node-5001"],
+    [{ NODE_ID: ".." }, "kvnode-nodes/%2E%2E"],
+    [{ ROLE: "controller" }, "kvnode-data/controller"],
+    [{ PORT: "0", DATA_DIR: "data" }, "data"],
+    [{ PORT: "0", NODE_ID: "db1" }, undefined],
+    [{ DATA_DIR: "none" }, undefined],
+  ])("%j keep the data in %p", (env, directory) => {
+    expect(readSettings({ env }).settings.dataDirectory).toBe(directory && resolve(directory));
+  });
+
+  test("do not let a controller run in memory", () => {
+    expect(() => settingsOf({ ROLE: "controller", DATA_DIR: "none" })).toThrow("always stores");
+  });
+
   test("each have one row in the table in the docs", () => {
     const rows = settingsTable().trim().split("\n").slice(2);
     expect(rows.map((row) => /`(\w+)`/.exec(row)?.[1])).toEqual([...settingNames()]);

@@ -351,6 +351,7 @@ describe("the environment", () => {
     ["--protected-mode no --user default on nopass +@all", GROUP, "with a password"],
     ["--requirepass a", { KVNODE_TOKENS_FILE: "a" }, "KVNODE_TOKENS_FILE is set beside"],
     ["", { KVNODE_DATA_DIR: "a" }, "use dir"],
+    ["--protected-mode no", { ...GROUP, KVNODE_DATA_DIR: "none" }, 'use save ""'],
     ["", { KVNODE_CLUSTER: "app:HOST:PORT" }, 'KVNODE_CLUSTER="app:HOST:PORT" is not allowed'],
     ["--maxclients 9", { KVNODE_MAX_CONNECTIONS: "x" }, 'KVNODE_MAX_CONNECTIONS="x" is not'],
     ["--port 7", { KVNODE_PORT: "7" }, "port and KVNODE_PORT are the same"],
