@@ -39,7 +39,7 @@ export function isDefaultDirectory(directory: string): boolean {
 export function controllerDirectory({ DATA_DIR }: Given, nodeId: string): string {
   if (DATA_DIR !== IN_MEMORY) return DATA_DIR ?? resolve(DATA_FOLDER, nodeId);
   throw new SettingError(
-    `${named("DATA_DIR")}="${IN_MEMORY}" is not allowed: a controller always stores its state, so ` +
-      "name a directory or leave it unset.",
+    `${named("DATA_DIR")}="${IN_MEMORY}" is not allowed: a controller always stores its state, ` +
+      "so name a directory or leave it unset.",
   );
 }

@@ -91,8 +91,8 @@ export function adviceOf(status: ControllerStatus, reports: WorkerReports): stri
   const workers = [...reports.statuses.values()];
   if (absent.length > 0 && workers.length > 0 && workers.every(({ durable }) => !durable)) {
     return (
-      `${problem} Start or reconnect ${list(absent, absent.length)}. Without DATA_DIR a stopped ` +
-      "worker has lost its data, so acknowledged writes may be lost."
+      `${problem} Start or reconnect ${list(absent, absent.length)}. A stopped worker that ran ` +
+      "in memory has lost its data, so acknowledged writes may be lost."
     );
   }
   const lastResort = stuck.some(({ state }) => state === "lost")

@@ -39,7 +39,8 @@ export function addServe(program: Command, serve: Serve): void {
     });
   for (const name of settingNames()) addSetting(command, name);
   const examples = exampleHelp([
-    kvnode("serve --host 127.0.0.1 --redis-port 6379 --data-dir ./data"),
+    kvnode("serve --host 127.0.0.1 --redis-port 6379"),
+    kvnode("serve --data-dir none"),
     kvnode("serve --role follower --port 5001"),
     kvnode("serve --followers 127.0.0.1:5001,127.0.0.1:5002 --write-quorum 2"),
     `ROLE=leader FOLLOWERS=follower1:5000 WRITE_QUORUM=1 DATA_DIR=data/leader ${kvnode()}`,
@@ -49,7 +50,7 @@ export function addServe(program: Command, serve: Serve): void {
     `${examples}
 Exit codes:
   0   stopped on request
-  2   invalid usage or setting, the port is in use, or the data directory is in use or damaged
+  2   invalid usage or setting, the port is in use, or the data directory is unusable
   70  internal error (a bug in kvnode)
   75  a temporary failure such as a full disk: start it again later
 `,

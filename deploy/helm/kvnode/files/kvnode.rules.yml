@@ -122,7 +122,7 @@ groups:
         labels: { severity: ticket }
         annotations:
           summary: "{{ $labels.instance }} takes far more memory than MAX_MEMORY and may be killed."
-          action: Give the machine or container more memory, or delete keys. This is expected only during a rebuild without DATA_DIR, or after the limit was lowered.
+          action: Give the machine or container more memory, or delete keys. This is expected only during a rebuild with DATA_DIR=none, or after the limit was lowered.
       - alert: KvnodeEvicting
         expr: increase(kvnode_evicted_keys_total[15m]) > 0
         labels: { severity: ticket }

@@ -181,5 +181,5 @@ function lossBetween(
   const isUnsafe = now.writeQuorum === 0 && now.members?.length > 1 && now.epoch !== before.epoch;
   const hasLoss = now.possibleLoss.some((loss) => !before.possibleLoss.includes(loss));
   if (!(isUnsafe || hasLoss || (oldId && id && oldId !== id))) return undefined;
-  return "may have lost keys in a restart or failover; use DATA_DIR and a write quorum";
+  return "may have lost keys in a restart or failover; use a data directory and a write quorum";
 }
