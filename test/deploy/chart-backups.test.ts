@@ -3,6 +3,7 @@ import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import * as fs from "node:fs";
 import { join } from "node:path";
 import { canMount, mountSmallDisk } from "../support/faults/small-disk.ts";
+import { backUpLostKey } from "../support/http/back-up-lost-key.ts";
 import { type HttpGroup, startHttpGroup } from "../support/in-process/http-group.ts";
 import { startKvnode } from "../support/processes/kvnode-process.ts";
 import { KVNODE_IN_SHELL, runShell } from "../support/processes/shell.ts";
@@ -24,9 +25,14 @@ const fileOf = (days: number) => `${jobOf(days)}.kvbackup.zst`;
 const filesOf = (...days: number[]) => days.map(fileOf).sort();
 const filesIn = (volume: string) => fs.readdirSync(volume).sort();
 
-function put(volume: string, name: string, days: number): void {
+function put(
+  volume: string,
+  name: string,
+  days: number,
+  bytes: Buffer = Buffer.alloc(PAGE_BYTES),
+): void {
   const time = Date.now() / 1_000 - days * DAY_SECONDS;
-  fs.writeFileSync(join(volume, name), Buffer.alloc(PAGE_BYTES));
+  fs.writeFileSync(join(volume, name), bytes);
   fs.utimesSync(join(volume, name), time, time);
 }
 
@@ -97,6 +103,14 @@ describe.if(HAS_HELM && hasLinux("GNU find and flock"))("the chart's CronJob", (
     expect(result).toMatchObject({ code: 0, files: filesOf(...kept) });
   });
 
+  test("spares the newest backup that has keys, and a newer one that it can't check", async () => {
+    const [volume, withKeys] = [volumeWith([15, 16]), await backUpLostKey(group.leader.url)];
+    for (const days of [17, 18]) put(volume, fileOf(days), days, withKeys);
+    const before = { kvnode: `[ "$3" != ${fileOf(16)} ] || exit 137` };
+    const result = await run(volume, { values: "backup.keepLast=1", before });
+    expect(result).toMatchObject({ code: 0, files: filesOf(0, 16, 17) });
+  });
+
   test("neither counts nor deletes the files of other releases and of people", async () => {
     const volume = volumeWith([20, 21, 22]);
     const others = [
@@ -128,7 +142,7 @@ describe.if(HAS_HELM && hasLinux("GNU find and flock"))("the chart's CronJob", (
   });
 
   test("gives a damaged backup no name", async () => {
-    const before = { kvnode: '[ "$1" != restore ] || truncate -s -9 "$3"' };
+    const before = { kvnode: 'case "$3" in *unverified*) truncate -s -9 "$3"; esac' };
     const { code, files } = await run(volumeWith([15, 16, 17, 18]), { before });
     expect(code).not.toBe(0);
     expect(files).toEqual(filesOf(15, 16, 17));
@@ -181,8 +195,8 @@ describe.if(HAS_HELM && hasLinux("GNU find and flock"))("the chart's CronJob", (
     });
 
     test.each([
-      ["saves", { kvnode: "kill -KILL 0" }, [30, 31, 32]],
-      ["verifies", { kvnode: '[ "$1" != restore ] || kill -KILL 0' }, [30, 31, 32]],
+      ["saves", { kvnode: '[ "$1" != backup ] || kill -KILL 0' }, [30, 31, 32]],
+      ["verifies", { kvnode: 'case "$3" in *unverified*) kill -KILL 0; esac' }, [30, 31, 32]],
       ["renames", { mv: "kill -KILL 0" }, [30, 31, 32]],
       ["prunes again", { sync: "kill -KILL 0" }, [0, 30, 31, 32]],
     ])("recovers from a run that is killed before it %s", async (_, before, kept) => {

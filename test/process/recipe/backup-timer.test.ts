@@ -3,6 +3,7 @@ import { afterAll, beforeAll, expect, test } from "bun:test";
 import * as fs from "node:fs";
 import { join, resolve } from "node:path";
 import { canMount, mountSmallDisk } from "../../support/faults/small-disk.ts";
+import { backUpLostKey } from "../../support/http/back-up-lost-key.ts";
 import { type HttpGroup, startHttpGroup } from "../../support/in-process/http-group.ts";
 import { freePorts } from "../../support/processes/free-port.ts";
 import { runKvnode } from "../../support/processes/kvnode-process.ts";
@@ -15,11 +16,14 @@ const ROOT = resolve(import.meta.dir, "../../..");
 const OLD = [1, 2, 3].map((day) => `kv-2020010${day}T030000Z.kvbackup.zst`);
 const newDirectory = temporaryDirectories();
 const program = join(newDirectory(), "kvnode");
+/** It has lost its keys, of which `withKeys` is a backup. */
 let group: HttpGroup;
+let withKeys: Buffer;
 
 beforeAll(async () => {
   fs.writeFileSync(program, `#!/bin/sh\nexec ${KVNODE_IN_SHELL} "$@"\n`, { mode: 0o755 });
   group = await startHttpGroup({ followers: 0, writeQuorum: 0 });
+  withKeys = await backUpLostKey(group.leader.url);
 });
 afterAll(() => group.stop());
 
@@ -76,6 +80,15 @@ test("the unit keeps KEEP backups if the backup fails, and all if KEEP is invali
   });
 });
 
+test("the unit keeps the newest backup that has keys, beyond KEEP", async () => {
+  const STATE_DIRECTORY = directoryWith([]);
+  for (const name of OLD.slice(0, 2)) fs.writeFileSync(join(STATE_DIRECTORY, name), withKeys);
+  expect(await runUnit([], { KEEP: "1", STATE_DIRECTORY })).toEqual({
+    code: 0,
+    files: [OLD[1]!, expect.stringMatching(/^kv-\d{8}T\d{6}Z/)],
+  });
+});
+
 test.if(canMount()).each([
   ["a backup beyond KEEP", "kv-20190101T030000Z.kvbackup.zst"],
   ["a run that was killed while it saved", ".unverified.zst.0123456789ab.part"],
@@ -103,18 +116,19 @@ test.if(has("systemd-analyze"))("systemd accepts the unit and its timer", () => 
   expect({ exitCode, output: stderr.toString() }).toEqual({ exitCode: 0, output: "" });
 });
 
-test("the documented crontab entry keeps the newest backups, whatever their age", async () => {
+test("the documented crontab entry keeps the newest backups with keys, whatever their age", async () => {
   const old = Array.from({ length: 16 }, (_, day) => `kv-2020-01-${10 + day}.kvbackup.zst`);
   const [, entry = ""] = /^0 3 \* \* \* (.*)$/m.exec(read("docs/operate/backup.md")) ?? [];
   // cron ends the command at the first % that is not escaped.
   const [line = ""] = entry.split(/(?<!\\)%/);
   async function filesAfter(node: string): Promise<string[]> {
     const directory = directoryWith(old);
+    fs.writeFileSync(join(directory, old.at(-2)!), withKeys);
     const script = line.replaceAll("\\%", "%").replaceAll("/backups", directory);
     await runKvnode([script.replace("db1:5000", node)], { command: ["sh", "-c"] });
     return fs.readdirSync(directory).sort();
   }
-  const kept = old.slice(-14);
+  const kept = old.slice(-15);
   expect(await filesAfter(`127.0.0.1:${freePorts(1)[0]}`)).toEqual(kept);
   expect(await filesAfter(group.leader.url)).toEqual([
     ...kept,

@@ -13,11 +13,36 @@ list() {
   find . -maxdepth 1 -regextype posix-extended -type f "$@"
 }
 
+newest_first() {
+  list -regex "\./$scheduled" -printf '%T@ %f\n' | sort -rn | cut -d ' ' -f 2
+}
+
+# The newest backup that has keys, which the backups of a group that has lost its data must not push
+# out, and any newer one that can't be checked. Exit code 2 means a damaged file.
+needed() {
+  local file counts
+  for file in $(newest_first); do
+    if counts=$(kvnode restore --verify "$file" --json); then
+      if [[ $counts =~ \"entries\":[1-9] ]]; then echo "$file"; return; fi
+    elif (($? != 2)) || [[ ! -r $file ]]; then
+      echo "$file"
+    fi
+  done
+}
+
 prune() {
-  list -regex "\./$scheduled" -printf '%T@ %p\n' | sort -rn | tail -n "+$((KEEP_LAST + 1))" |
-    while read -r _ file; do
-      find "$file" -mmin "+$KEEP_MINUTES" -delete -printf 'Deleted %f.\n'
-    done
+  local file expired spared
+  expired=$(newest_first | tail -n "+$((KEEP_LAST + 1))" | xargs -r -I % find % -mmin "+$KEEP_MINUTES")
+  if [[ -z $expired ]]; then return; fi
+  spared=$(needed)
+  for file in $expired; do
+    if [[ $spared == *"$file"* ]]; then
+      echo "Kept $file, because no newer backup is known to have keys."
+    else
+      rm "$file"
+      echo "Deleted $file."
+    fi
+  done
 }
 
 save() {
