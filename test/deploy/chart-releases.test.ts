@@ -92,6 +92,26 @@ describe.if(HAS_KUBERNETES && has("helm"))("a release", () => {
     await deploy("env.EVICTION=lru");
   });
 
+  test("never returns to a password that it has replaced", async () => {
+    const { kubectl, run, deploy, uninstall } = await inNamespace("password");
+    const create = (name: string) => kubectl("create", "secret", "generic", name);
+    const plainUpgrade = () => run("upgrade", "--install", "kvnode", CHART, "--set=image.tag=next");
+    await deploy();
+    for (const name of ["second", "third"]) {
+      await create(name);
+      await deploy(`auth.existingSecret=${name}`);
+      await expect(plainUpgrade()).rejects.toThrow(`set auth.existingSecret to ${name}.`);
+    }
+    await expect(deploy("auth.existingSecret=second")).rejects.toThrow("has been replaced");
+    await kubectl("delete", "secret", "second");
+    await create("second");
+    await deploy("auth.existingSecret=second");
+
+    await uninstall();
+    await kubectl("delete", "statefulset", "--all", "--wait=false");
+    await expect(plainUpgrade()).rejects.toThrow("the Secret that replaced it");
+  });
+
   test("refuses other volumes, until the StatefulSet is deleted as the guide says", async () => {
     const { kubectl, deploy } = await inNamespace("volumes");
     await deploy("persistence.size=1024Mi");

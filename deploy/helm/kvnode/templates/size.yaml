@@ -1,10 +1,13 @@
-# The last applied size. It outlives the release, as the volumes do; see kvnode.checkVolumes.
+# The last applied size, and the Secrets of replaced passwords. They outlive the release, as the
+# volumes and the Secrets do; see kvnode.checkVolumes and _passwords.tpl.
 apiVersion: v1
 kind: ConfigMap
 metadata:
   name: {{ include "kvnode.fullname" . }}-size
   labels: {{- include "kvnode.labels" . | nindent 4 }}
-  annotations: {{- include "kvnode.keep" . | nindent 4 }}
+  annotations:
+    {{- include "kvnode.keep" . | nindent 4 }}
+    kvnode/replaced-passwords: {{ include "kvnode.replacedPasswords" . | quote }}
 data:
   replicaCount: {{ quote .Values.replicaCount }}
   # The program that the Job of the next upgrade or rollback runs, by its size; see hooks.yaml.
