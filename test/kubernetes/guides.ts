@@ -1,6 +1,6 @@
 /** The scenarios that repair a group, or replace it, with the commands of the guides. */
 import assert from "node:assert/strict";
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { commandsUnder } from "../process/recipe/machines.ts";
@@ -19,9 +19,7 @@ const COMMANDS = {
   restoreSecret: block("A deleted Secret"),
   replaceVolume: block("A lost volume or machine"),
   rescue: block("A lost quorum"),
-  copySecret: block("Restore", 0),
   restore: block("Restore", 1),
-  discardRestore: block("Restore", 3),
   uninstall: block("Uninstall", 0),
   deleteForGood: block("Uninstall", 1),
 };
@@ -106,7 +104,7 @@ export async function loseQuorum({ cluster, release }: Stage): Promise<void> {
 
   const directory = mkdtempSync(join(tmpdir(), "kvnode-test-"));
   try {
-    for (const line of COMMANDS.rescue.split("\n")) {
+    for (const line of COMMANDS.rescue.split(/(?<!&&)\n/)) {
       const run = () => cluster.shell(line, directory);
       if (!line.includes("# repeat until")) await run();
       else {
@@ -120,7 +118,7 @@ export async function loseQuorum({ cluster, release }: Stage): Promise<void> {
         await waitUntil(allRespond, { ...PATIENTLY, what: line });
       }
     }
-    const verify = ["restore", "--verify", join(directory, "rescued.kvbackup")];
+    const verify = ["restore", "--verify", join(directory, ...readdirSync(directory))];
     outputOf(await runKvnode(verify), "kvnode restore --verify");
   } finally {
     rmSync(directory, { recursive: true });
@@ -148,21 +146,27 @@ async function untilReady(release: Release, expected: readonly boolean[]): Promi
   await waitUntil(isAsExpected, { ...PATIENTLY, what: "the pods' readiness" });
 }
 
-/** It restores twice. The second attempt needs what the cleanup after the first must spare. */
-export async function backUpAndRestore({ cluster, writers, image }: Stage): Promise<void> {
+/** The second restore fails, and its cleanup must spare the first one and the backups. */
+export async function backUpAndRestore(stage: Stage): Promise<void> {
+  const { cluster, writers, image } = stage;
   const startMs = await writers.now();
   await cluster.kubectl(["create", "job", "manual", "--from=cronjob/kvnode-backup"]);
   await cluster.kubectl(["wait", "--for=condition=Complete", "job/manual", "--timeout=5m"]);
   const [, tools = ""] = /^```yaml\n(.*?)^```/ms.exec(readFileSync(DATA_GUIDE, "utf8")) ?? [];
-  const pod = tools.replace("IMAGE", `${image.repository}:${image.tag}`);
+  const pod = tools
+    .replace("IMAGE", `${image.repository}:${image.tag}`)
+    .replace("SECRET", "kvnode");
   await cluster.kubectl(["create", "--filename=-"], pod);
   await cluster.kubectl(["wait", "--for=condition=Ready", "pod/kvnode-tools", "--timeout=5m"]);
 
-  const copy = new Release(cluster, "kvnode-new", image, []);
-  const restore = COMMANDS.restore.replace("$CHART", copy.chartWords);
-  for (const commands of [COMMANDS.copySecret, restore, COMMANDS.discardRestore, restore]) {
-    await cluster.shell(commands);
-  }
+  const { chartWords } = new Release(cluster, "kvnode", image, []);
+  const restore = `BACKUP=/backups/manual.kvbackup.zst\n${COMMANDS.restore.replace("$CHART", chartWords)}`;
+  assert.match(await cluster.shell(restore), /Point the clients/);
+  const claims = () => cluster.kubectl(["get", "pvc", "--output=name"]);
+  const before = await claims();
+  assert.match(await cluster.shell(restore.replace(":5000", ":1")), /Nothing was restored/);
+  assert.equal(await claims(), before);
+  const copy = await restoredRelease(stage);
   await cluster.kubectl(["delete", "pod", "kvnode-tools"]);
 
   const { checked, ...faults } = await writers.judge(copy.name, startMs);
@@ -170,17 +174,26 @@ export async function backUpAndRestore({ cluster, writers, image }: Stage): Prom
   assert.deepEqual(faults, { lost: 0, extra: 0 });
 }
 
+async function restoredRelease({ cluster, image }: Stage): Promise<Release> {
+  const [name, ...others] =
+    (await cluster.helm(["list", "--short"])).match(/^kvnode-[\da-f]{6}$/gm) ?? [];
+  assert(name && others.length === 0, "there is not exactly one restored release");
+  return new Release(cluster, name, image, []);
+}
+
 /** The new release gets writers of its own, because it lacks the writes since the backup. */
 export async function retireOldRelease(stage: Stage): Promise<void> {
   const { cluster, writers: oldWriters, image } = stage;
-  const release = new Release(cluster, "kvnode-new", image, []);
+  const release = await restoredRelease(stage);
   const writers = new Writers(cluster, "new-writers");
-  await writers.start(image, { service: release.name, secret: "kvnode-new-auth" });
+  await writers.start(image, { service: release.name, secret: `${release.name}-auth` });
   const nowMs = await oldWriters.now();
   const restored = await oldWriters.judge(release.name, nowMs);
 
+  assert.match(await cluster.shell(COMMANDS.deleteForGood), /Nothing was deleted/);
   await cluster.shell(`${COMMANDS.uninstall}\n${COMMANDS.deleteForGood}`);
   await assert.rejects(cluster.get("secret", "kvnode"), /NotFound/);
+  await cluster.get("pvc", "kvnode-backup");
   for (const { metadata } of await release.pods()) {
     await cluster.kubectl(["delete", "pod", metadata.name]);
     await release.settle();
