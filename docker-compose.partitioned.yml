@@ -4,6 +4,8 @@
 #   docker compose -f docker-compose.partitioned.yml stop worker2
 #   docker compose -f docker-compose.partitioned.yml start worker2
 # The data survives docker compose down and up.
+# The nodes have no password, so their ports are published only to this machine. On a network that
+# you trust, PUBLISH_IP=0.0.0.0 opens them to other machines.
 # To run this alongside docker-compose.yml, add -p kvnode-partitioned. Compose names a project
 # after its directory, and docker-compose 1 does not accept a top-level `name:`.
 
@@ -30,6 +32,7 @@ x-environment: &environment
   # A write needs two replicas: the primary's and one other.
   WRITE_QUORUM: ${WRITE_QUORUM:-2}
   REQUEST_TIMEOUT: ${REQUEST_TIMEOUT:-2}
+  ALLOWED_HOSTS: ${ALLOWED_HOSTS:-localhost}
   # Each container mounts its own volume here.
   DATA_DIR: /data
 
@@ -39,7 +42,7 @@ services:
     build: .
     container_name: kvstore_controller
     volumes: ["controller_data:/data"]
-    ports: ["8000:8000"]
+    ports: ["${PUBLISH_IP:-127.0.0.1}:8000:8000"]
     environment:
       ROLE: controller
       PORT: 8000
@@ -50,13 +53,14 @@ services:
       WRITE_QUORUM: ${WRITE_QUORUM:-2}
       HEARTBEAT_TIMEOUT: ${HEARTBEAT_TIMEOUT:-6}
       CHECK_INTERVAL: ${CHECK_INTERVAL:-2}
+      ALLOWED_HOSTS: ${ALLOWED_HOSTS:-localhost}
       DATA_DIR: /data
 
   worker1:
     <<: *worker
     container_name: kvstore_worker1
     volumes: ["worker1_data:/data"]
-    ports: ["8001:8001"]
+    ports: ["${PUBLISH_IP:-127.0.0.1}:8001:8001"]
     environment:
       <<: *environment
       ID: worker1
@@ -67,7 +71,7 @@ services:
     <<: *worker
     container_name: kvstore_worker2
     volumes: ["worker2_data:/data"]
-    ports: ["8002:8002"]
+    ports: ["${PUBLISH_IP:-127.0.0.1}:8002:8002"]
     environment:
       <<: *environment
       ID: worker2
@@ -78,7 +82,7 @@ services:
     <<: *worker
     container_name: kvstore_worker3
     volumes: ["worker3_data:/data"]
-    ports: ["8003:8003"]
+    ports: ["${PUBLISH_IP:-127.0.0.1}:8003:8003"]
     environment:
       <<: *environment
       ID: worker3
@@ -89,7 +93,7 @@ services:
     <<: *worker
     container_name: kvstore_worker4
     volumes: ["worker4_data:/data"]
-    ports: ["8004:8004"]
+    ports: ["${PUBLISH_IP:-127.0.0.1}:8004:8004"]
     environment:
       <<: *environment
       ID: worker4

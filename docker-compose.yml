@@ -2,6 +2,8 @@
 # With a different write quorum: WRITE_QUORUM=1 docker compose up -d
 # If port 5000 is taken, as by AirPlay on macOS: LEADER_PORT=5100 docker compose up -d --build
 # The data survives docker compose down and up.
+# The nodes have no password, so their ports are published only to this machine. On a network that
+# you trust, PUBLISH_IP=0.0.0.0 opens them to other machines.
 
 x-node: &node
   image: kvnode
@@ -26,6 +28,7 @@ x-environment: &environment
   WRITE_QUORUM: ${WRITE_QUORUM:-3}
   MIN_DELAY: ${MIN_DELAY:-0.1ms}
   MAX_DELAY: ${MAX_DELAY:-1ms}
+  ALLOWED_HOSTS: ${ALLOWED_HOSTS:-localhost}
 
 services:
   leader:
@@ -33,7 +36,7 @@ services:
     build: .
     container_name: kvstore_leader
     volumes: ["leader_data:/data"]
-    ports: ["${LEADER_PORT:-5000}:5000"]
+    ports: ["${PUBLISH_IP:-127.0.0.1}:${LEADER_PORT:-5000}:5000"]
     environment:
       <<: *environment
       ROLE: leader
@@ -45,7 +48,7 @@ services:
     <<: *follower
     container_name: kvstore_follower1
     volumes: ["follower1_data:/data"]
-    ports: ["5001:5000"]
+    ports: ["${PUBLISH_IP:-127.0.0.1}:5001:5000"]
     environment:
       <<: *environment
       ROLE: follower
@@ -56,7 +59,7 @@ services:
     <<: *follower
     container_name: kvstore_follower2
     volumes: ["follower2_data:/data"]
-    ports: ["5002:5000"]
+    ports: ["${PUBLISH_IP:-127.0.0.1}:5002:5000"]
     environment:
       <<: *environment
       ROLE: follower
@@ -67,7 +70,7 @@ services:
     <<: *follower
     container_name: kvstore_follower3
     volumes: ["follower3_data:/data"]
-    ports: ["5003:5000"]
+    ports: ["${PUBLISH_IP:-127.0.0.1}:5003:5000"]
     environment:
       <<: *environment
       ROLE: follower
@@ -78,7 +81,7 @@ services:
     <<: *follower
     container_name: kvstore_follower4
     volumes: ["follower4_data:/data"]
-    ports: ["5004:5000"]
+    ports: ["${PUBLISH_IP:-127.0.0.1}:5004:5000"]
     environment:
       <<: *environment
       ROLE: follower
@@ -89,7 +92,7 @@ services:
     <<: *follower
     container_name: kvstore_follower5
     volumes: ["follower5_data:/data"]
-    ports: ["5005:5000"]
+    ports: ["${PUBLISH_IP:-127.0.0.1}:5005:5000"]
     environment:
       <<: *environment
       ROLE: follower

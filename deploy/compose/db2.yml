@@ -1,4 +1,5 @@
 # Machine db2 of three: docker compose -f deploy/compose/db2.yml up -d --build
+# It reads the password and the peer secret from deploy/compose/.env; see docs/operate/deploy.md.
 services:
   kvnode:
     image: kvnode
@@ -15,6 +16,9 @@ services:
       DATA_DIR: /data
       MEMBERS: db1:5000,db2:5000,db3:5000
       FAILOVER_TIMEOUT: 2s
+      # Without these two lines, anyone who can reach this machine has full access.
+      REQUIREPASS: ${REQUIREPASS:?set it in deploy/compose/.env as docs/operate/deploy.md says, in steps if the group already runs}
+      PEER_SECRET: ${PEER_SECRET:?set it in deploy/compose/.env as docs/operate/deploy.md says, in steps if the group already runs}
     volumes: ["kvnode_data:/data"]
 
 volumes:

@@ -1,8 +1,10 @@
 # A partitioned cluster on one machine: three etcd members, two controllers and four workers.
 #   docker compose -f deploy/compose/etcd.yml -p kvnode-etcd up -d --build
 # Clients connect to ports 8001 to 8004. The web console is at ports 8101 and 8102.
-# Redis clients list ports 6381 to 6384 as their sentinels. Unless they run directly on this
-# machine, set PUBLIC_HOST to the name by which they reach it.
+# Redis clients list ports 6381 to 6384 as their sentinels.
+# The nodes have no password, so their ports are published only to this machine. On a network that
+# you trust, PUBLISH_IP=0.0.0.0 opens them to other machines. Then also set PUBLIC_HOST to the name
+# by which clients reach this one.
 
 x-etcd: &etcd
   image: gcr.io/etcd-development/etcd:v3.5.21
@@ -43,6 +45,7 @@ x-controller-environment: &controller-environment
   REPLICAS: 3
   # A write needs two replicas: the primary's and one other.
   WRITE_QUORUM: 2
+  ALLOWED_HOSTS: ${PUBLIC_HOST:-localhost}
 
 x-worker: &worker
   <<: *node
@@ -85,7 +88,7 @@ services:
     <<: *controller
     # Only this service builds the image, because concurrent builds of one tag conflict.
     build: ../..
-    ports: ["8101:8101"]
+    ports: ["${PUBLISH_IP:-127.0.0.1}:8101:8101"]
     environment:
       <<: *controller-environment
       NODE_ID: controller1
@@ -95,7 +98,7 @@ services:
   controller2:
     <<: *controller
     depends_on: [controller1]
-    ports: ["8102:8102"]
+    ports: ["${PUBLISH_IP:-127.0.0.1}:8102:8102"]
     environment:
       <<: *controller-environment
       NODE_ID: controller2
@@ -105,7 +108,7 @@ services:
   worker1:
     <<: *worker
     volumes: ["worker1_data:/data"]
-    ports: ["8001:8001", "6381:6379"]
+    ports: ["${PUBLISH_IP:-127.0.0.1}:8001:8001", "${PUBLISH_IP:-127.0.0.1}:6381:6379"]
     environment:
       <<: *worker-environment
       NODE_ID: worker1
@@ -116,7 +119,7 @@ services:
   worker2:
     <<: *worker
     volumes: ["worker2_data:/data"]
-    ports: ["8002:8002", "6382:6379"]
+    ports: ["${PUBLISH_IP:-127.0.0.1}:8002:8002", "${PUBLISH_IP:-127.0.0.1}:6382:6379"]
     environment:
       <<: *worker-environment
       NODE_ID: worker2
@@ -127,7 +130,7 @@ services:
   worker3:
     <<: *worker
     volumes: ["worker3_data:/data"]
-    ports: ["8003:8003", "6383:6379"]
+    ports: ["${PUBLISH_IP:-127.0.0.1}:8003:8003", "${PUBLISH_IP:-127.0.0.1}:6383:6379"]
     environment:
       <<: *worker-environment
       NODE_ID: worker3
@@ -138,7 +141,7 @@ services:
   worker4:
     <<: *worker
     volumes: ["worker4_data:/data"]
-    ports: ["8004:8004", "6384:6379"]
+    ports: ["${PUBLISH_IP:-127.0.0.1}:8004:8004", "${PUBLISH_IP:-127.0.0.1}:6384:6379"]
     environment:
       <<: *worker-environment
       NODE_ID: worker4

@@ -1,7 +1,8 @@
 # Three nodes on three different machines: kubectl apply -f deploy/kubernetes/kvnode.yaml
-# Before the first apply, create the secret that keeps the pods of other installations out:
+# Before the first apply, create the clients' password, and the secret by which the nodes know each other:
+#   kubectl create secret generic kvnode-password --from-literal=password="$(openssl rand -hex 32)"
 #   kubectl create secret generic kvnode-peers --from-literal=PEER_SECRET="$(openssl rand -hex 32)"
-# If the pods already run, add it in two steps instead; see docs/operate/kubernetes-manifests.md.
+# If the pods already run, add them in steps instead; see docs/operate/kubernetes-manifests.md.
 # After changing this file, apply it and run deploy/kubernetes/rollout.sh. Needs Kubernetes 1.28.
 # Clients in the cluster connect to http://kvnode:5000, which routes to any ready node.
 # Redis clients use port 6379 there, or list kvnode-0.kvnode-nodes:6379 and the other pods
@@ -75,9 +76,11 @@ spec:
           # Replace with the name of the image that you built from the Dockerfile and pushed.
           image: kvnode
           ports: [{ name: http, containerPort: 5000 }, { name: redis, containerPort: 6379 }]
-          # PEER_SECRET. It is optional so that an installation without it can upgrade pod by pod.
+          # PEER_SECRET. A node with a password or tokens does not start without it.
           envFrom: [{ secretRef: { name: kvnode-peers, optional: true } }]
           env:
+            # To run without a password, replace this entry with HOST=0.0.0.0. Any pod then has full access.
+            - { name: REQUIREPASS, valueFrom: { secretKeyRef: { name: kvnode-password, key: password } } }
             - { name: NODE_ID, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: ADDRESS, value: "http://$(NODE_ID).kvnode-nodes:5000" }
             - name: MEMBERS
@@ -86,6 +89,9 @@ spec:
             # Sentinel clients are sent to this address, so it must resolve in their namespace too.
             - { name: POD_NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
             - { name: REDIS_ADDRESS, value: "$(NODE_ID).kvnode-nodes.$(POD_NAMESPACE).svc:6379" }
+            # The Services' names from other namespaces, which a node without a password must be told.
+            - name: ALLOWED_HOSTS
+              value: kvnode.$(POD_NAMESPACE),kvnode-nodes.$(POD_NAMESPACE),$(NODE_ID).kvnode-nodes.$(POD_NAMESPACE)
             - { name: DATA_DIR, value: /data }
             - { name: FAILOVER_TIMEOUT, value: 2s }
           # Every node holds all data in memory: raise the request as the data grows. If you add a

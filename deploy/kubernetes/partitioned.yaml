@@ -1,8 +1,9 @@
 # A partitioned cluster with two controllers and four workers. It needs etcd.yaml and four machines:
 #   kubectl apply -f deploy/kubernetes/etcd.yaml -f deploy/kubernetes/partitioned.yaml
-# Before the first apply, create the secret that keeps the pods of other installations out:
+# Before the first apply, create the clients' password, and the secret by which the nodes know each other:
+#   kubectl create secret generic kvnode-partitioned-password --from-literal=password="$(openssl rand -hex 32)"
 #   kubectl create secret generic kvnode-partitioned-peers --from-literal=PEER_SECRET="$(openssl rand -hex 32)"
-# If the pods already run, add it in two steps instead; see docs/operate/kubernetes-manifests.md.
+# If the pods already run, add them in steps instead; see docs/operate/kubernetes-manifests.md.
 # After changing this file, apply it and run deploy/kubernetes/rollout.sh, first with
 # STATEFULSET=kvnode-controller and then with STATEFULSET=kvnode-worker.
 # Clients in the cluster connect to http://kvnode-partitioned:5000, which routes to any ready worker.
@@ -73,11 +74,17 @@ spec:
           # Replace with the name of the image that you built from the Dockerfile and pushed.
           image: kvnode
           ports: [{ name: http, containerPort: 5000 }]
-          # PEER_SECRET. It is optional so that an installation without it can upgrade pod by pod.
+          # PEER_SECRET. A node with a password or tokens does not start without it.
           envFrom: [{ secretRef: { name: kvnode-partitioned-peers, optional: true } }]
           env:
+            # To run without a password, replace this entry with HOST=0.0.0.0. Any pod then has full access.
+            - { name: REQUIREPASS, valueFrom: { secretKeyRef: { name: kvnode-partitioned-password, key: password } } }
             - { name: NODE_ID, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: ADDRESS, value: "http://$(NODE_ID).kvnode-controllers:5000" }
+            - { name: POD_NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
+            # The Services' names from other namespaces, which a node without a password must be told.
+            - name: ALLOWED_HOSTS
+              value: kvnode-controllers.$(POD_NAMESPACE),$(NODE_ID).kvnode-controllers.$(POD_NAMESPACE)
             - { name: ROLE, value: controller }
             - name: CONTROLLER_STORE
               value: http://kvnode-etcd-0.kvnode-etcd:2379,http://kvnode-etcd-1.kvnode-etcd:2379,http://kvnode-etcd-2.kvnode-etcd:2379
@@ -154,9 +161,11 @@ spec:
           # Replace with the name of the image that you built from the Dockerfile and pushed.
           image: kvnode
           ports: [{ name: http, containerPort: 5000 }, { name: redis, containerPort: 6379 }]
-          # PEER_SECRET. It is optional so that an installation without it can upgrade pod by pod.
+          # PEER_SECRET. A node with a password or tokens does not start without it.
           envFrom: [{ secretRef: { name: kvnode-partitioned-peers, optional: true } }]
           env:
+            # To run without a password, replace this entry with HOST=0.0.0.0. Any pod then has full access.
+            - { name: REQUIREPASS, valueFrom: { secretKeyRef: { name: kvnode-partitioned-password, key: password } } }
             - { name: NODE_ID, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: ADDRESS, value: "http://$(NODE_ID).kvnode-workers:5000" }
             - name: CONTROLLER
@@ -165,6 +174,9 @@ spec:
             # Sentinel clients are sent to this address, so it must resolve in their namespace too.
             - { name: POD_NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
             - { name: REDIS_ADDRESS, value: "$(NODE_ID).kvnode-workers.$(POD_NAMESPACE).svc:6379" }
+            # The Services' names from other namespaces, which a node without a password must be told.
+            - name: ALLOWED_HOSTS
+              value: kvnode-partitioned.$(POD_NAMESPACE),kvnode-workers.$(POD_NAMESPACE),$(NODE_ID).kvnode-workers.$(POD_NAMESPACE)
             - { name: DATA_DIR, value: /data }
           # A worker holds its replicas in memory: raise the request as the data grows. If you add a
           # memory limit, a worker refuses new data at 70% of it (MAX_MEMORY).

@@ -12,17 +12,25 @@ deadline=$(($(date +%s) + ${TIMEOUT:-600}))
 pod_fields='{.metadata.name} {.metadata.uid} {.metadata.labels.controller-revision-hash}'
 pod_fields="$pod_fields"' {.status.conditions[?(@.type=="Ready")].status}'
 
-# Pods start without their optional secret, so nothing else shows that it was forgotten.
-note_missing_secret() {
-  container='.spec.template.spec.containers[0]'
-  variables=$(kubectl "$@" get statefulset "$name" -o jsonpath="{$container.env[*].name}")
-  case "$variables" in *PEER_SECRET*) return ;; esac
-  secret=$(kubectl "$@" get statefulset "$name" -o jsonpath="{$container.envFrom[*].secretRef.name}")
-  case "$secret" in *-peers) ;; *) return ;; esac
-  case $(kubectl "$@" get secret "${secret##* }" 2>&1) in
-    *NotFound*) echo "These pods have no peer secret, so a pod of another installation could join them: see 'Add the secret to a running installation' in docs/operate/kubernetes-manifests.md." ;;
-  esac
+guide="'Add credentials to a running installation' in docs/operate/kubernetes-manifests.md"
+container='.spec.template.spec.containers[0]'
+variables=$(kubectl "$@" get statefulset "$name" -o jsonpath="{$container.env[*].name}")
+password_secret=$(kubectl "$@" get statefulset "$name" -o jsonpath="{$container.env[?(@.name=='REQUIREPASS')].valueFrom.secretKeyRef.name}")
+peer_secret=$(kubectl "$@" get statefulset "$name" -o jsonpath="{$container.envFrom[*].secretRef.name}" | grep -o '[^ ]*-peers$' || true)
+case "$variables" in *PEER_SECRET*) peer_secret= ;; esac
+
+# A user who may not read Secrets gets no answer, and the rollout goes ahead.
+is_missing() {
+  case $(kubectl "$@" 2>&1) in *NotFound*) return 0 ;; *) return 1 ;; esac
 }
+
+# A pod with a password can't start without both Secrets, so no running pod may be stopped for it.
+for secret in ${password_secret:+$password_secret $peer_secret}; do
+  if is_missing "$@" get secret "$secret"; then
+    echo "rollout.sh: no pod was replaced, because the Secret $secret is missing: create it, and if the pods already run, follow $guide." >&2
+    exit 1
+  fi
+done
 
 while :; do
   state=$(kubectl "$@" get statefulset "$name" -o jsonpath='{.metadata.namespace} {.spec.replicas} {.metadata.generation} {.status.observedGeneration} {.status.updateRevision}')
@@ -56,7 +64,9 @@ $pods
 EOF
     if [ "$finished" = "$replicas" ]; then
       echo "All $replicas pods are up to date and ready."
-      note_missing_secret "$@" || true
+      if [ -n "$peer_secret" ] && is_missing "$@" get secret "$peer_secret"; then
+        echo "These pods have no peer secret, so a pod of another installation could join them: see $guide."
+      fi
       exit 0
     fi
   fi

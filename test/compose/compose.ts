@@ -5,16 +5,24 @@
 
 import { describe, expect, test } from "bun:test";
 import { waitUntil } from "../support/runner/wait-until.ts";
-import { inspect, MINUTES, put, putAll, run, untilHealthy, useStack } from "./docker.ts";
+import {
+  composeOrSkip,
+  inspect,
+  MINUTES,
+  put,
+  putAll,
+  run,
+  untilHealthy,
+  useStack,
+} from "./docker.ts";
 
 const NODES = ["leader", "follower1", "follower2", "follower3", "follower4", "follower5"];
 const LEADER = urlOf("leader");
 
-const onCluster = await useStack({
-  file: "docker-compose.yml",
-  project: "kvnode-compose-test",
-  namesContainers: true,
-});
+const STACK = { file: "docker-compose.yml", project: "kvnode-compose-test", namesContainers: true };
+const COMPOSE = [...(await composeOrSkip()), "-f", STACK.file, "-p", STACK.project];
+
+const onCluster = await useStack(STACK);
 
 function urlOf(node: string): string {
   return `http://127.0.0.1:${5000 + NODES.indexOf(node)}`;
@@ -58,6 +66,14 @@ describe("six containers of one image", () => {
       const processes = await run("docker", "top", containerOf(node), "-eo", "pid,uid,args");
       const rows = processes.split("\n").map((line) => line.trim().split(/\s+/));
       expect(rows).toContainEqual([pid, "10001", "/usr/local/bin/kvnode"]);
+    }
+  });
+
+  test("are published only to this machine", async () => {
+    for (const node of NODES) {
+      expect(await run("docker", "port", containerOf(node))).toMatch(
+        /^5000\/tcp -> 127.0.0.1:\d+$/,
+      );
     }
   });
 
@@ -132,6 +148,19 @@ describe("six containers of one image", () => {
       await putAll([LEADER], "again-", 10);
     },
     MINUTES,
+  );
+
+  test(
+    "apply another WRITE_QUORUM when they start again, and keep their data",
+    async () => {
+      for (const quorum of [5, 1]) {
+        await run("env", `WRITE_QUORUM=${quorum}`, ...COMPOSE, "up", "--detach");
+        const applies = async () => (await put(LEADER, "first", 1)).body.required === quorum;
+        await waitUntil(applies, { what: `a quorum of ${quorum}`, timeoutMs: 30_000 });
+        expect((await fetch(`${LEADER}/kv/again-0`)).status).toBe(200);
+      }
+    },
+    2 * MINUTES,
   );
 
   test(

@@ -12,13 +12,15 @@ import { composeOrSkip, MINUTES, run } from "./docker.ts";
 
 const NETWORK = "kvnode-machines-test";
 const MACHINES = ["db1", "db2", "db3"];
+const PASSWORD = crypto.randomUUID();
+const CREDENTIALS = [`REQUIREPASS=${PASSWORD}`, `PEER_SECRET=${crypto.randomUUID()}`];
 
 const program = await composeOrSkip();
 
 /** Runs a Compose command on one machine, which here is a container with the machine's name. */
 function onMachine(name: string, ...args: string[]): Promise<string> {
   const files = ["-f", `deploy/compose/${name}.yml`, "-f", join(directory, `${name}.json`)];
-  return run(...program, ...files, "-p", `${NETWORK}-${name}`, ...args);
+  return run("env", ...CREDENTIALS, ...program, ...files, "-p", `${NETWORK}-${name}`, ...args);
 }
 
 function kvnodeOn(name: string, ...args: string[]): Promise<string> {
@@ -44,7 +46,7 @@ async function leaderSeenBy(name: string): Promise<string> {
 
 /** Waits until a Sentinel client on one machine is sent to `leader` by the node on another. */
 async function untilNamed(leader: string, [client = "", sentinel]: readonly string[]) {
-  const request = "SENTINEL get-master-addr-by-name mymaster\\r\\nQUIT\\r\\n";
+  const request = `AUTH ${PASSWORD}\\r\\nSENTINEL get-master-addr-by-name mymaster\\r\\nQUIT\\r\\n`;
   const script = `exec 3<>/dev/tcp/${sentinel}/6379; printf '${request}' >&3; cat <&3`;
   const isNamed = async () =>
     (await run("docker", "exec", client, "bash", "-c", script)).includes(`${leader}\r\n$4\r\n6379`);
@@ -67,6 +69,13 @@ afterAll(async () => {
 
 // Declared after the hook above, which needs the directory: hooks run in declaration order.
 const directory = temporaryDirectories()();
+
+test("a machine does not start without credentials", async () => {
+  const command = [...program, "--env-file", "/dev/null", "-f", "deploy/compose/db1.yml", "config"];
+  await expect(run("env", "-u", "REQUIREPASS", ...command)).rejects.toThrow(
+    "docs/operate/deploy.md",
+  );
+});
 
 test(
   "three machines keep working without their leader, and converge when it returns",

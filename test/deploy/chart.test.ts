@@ -97,6 +97,14 @@ describe.if(HAS_HELM)("the chart", () => {
     expect(await settingsOf(await render(values))).toMatchObject({ settings, ignored: [] });
   });
 
+  test("lets a node without a password serve other pods, under its Services' names", async () => {
+    const all = await render("auth.enabled=false,env.ALLOWED_HOSTS=kv.example.com");
+    expect(launchOf(containersOf(find(all, "StatefulSet"))[0]!, all).env).toMatchObject({
+      HOST: "0.0.0.0",
+      ALLOWED_HOSTS: "kvnode.shop,kvnode-nodes.shop,kvnode-0.kvnode-nodes.shop,kv.example.com",
+    });
+  });
+
   test("passes on a large number, and ignores a setting that is null", async () => {
     const file = join(newDirectory(), "values.yaml");
     writeFileSync(file, "env: { MAX_MEMORY: 300000000, FAILOVER_TIMEOUT: null }");

@@ -15,7 +15,7 @@ import { whileCounting } from "./while-counting.ts";
 
 const FILE = "deploy/kubernetes/kvnode.yaml";
 const MANIFEST = readFileSync(new URL(`../../${FILE}`, import.meta.url), "utf8");
-const [[CREATE_SECRET = ""] = [], DEPLOY = []] = commandsUnder("Deploy");
+const [CREATE_SECRETS = [], DEPLOY = []] = commandsUnder("Deploy");
 const ADDRESSES = [0, 1, 2].map((number) => `kvnode-${number}.kvnode-nodes:5000`);
 const newDirectory = temporaryDirectories(FAST_ROOT);
 
@@ -38,44 +38,52 @@ describe.skipIf(!HAS_KUBERNETES || !useReleases([PREVIOUS]))("an installation", 
   });
 
   /** The address of kvnode-2 passes to the new, empty kvnode-2 of another namespace. */
-  async function expectStrangerRefused({ hasSecret }: { hasSecret: boolean }): Promise<void> {
+  async function expectStrangerRefused(): Promise<void> {
     await kubelet.run([
       "kubectl scale statefulset kvnode --replicas 2",
       "kubectl wait --for delete pod/kvnode-2",
       "kubectl create namespace other",
     ]);
-    await connect(urls().slice(0, 2), { timeout: "20s" }).put("private", 1);
+    const token = await kubelet.secret("kvnode-password");
+    await connect(urls().slice(0, 2), { token, timeout: "20s" }).put("private", 1);
     const ports = new Map([[ADDRESSES[2]!, Number(new URL(urls()[2]!).port)]]);
     const other = new Kubelet(plane, newDirectory(), { namespace: "other", ports });
     try {
-      if (hasSecret) await other.run([CREATE_SECRET]);
+      await other.run(CREATE_SECRETS);
       const onlyLast = MANIFEST.replace("replicas: 3", "replicas: 1\n  ordinals: { start: 2 }");
       await plane.kubectl(["apply", "--namespace", "other", "-f", "-"], onlyLast);
       const stranger = await waitUntil(() => other.nodes[0], { what: "the other pod" });
       const isRefused = () => kubelet.nodes.some((node) => logged(node, "peer.untrusted")[0]);
       await stranger.until(() => isRefused() || logged(stranger, "peer.connected")[0]);
       expect(logged(stranger, "peer.connected")).toEqual([]);
-      expect((await call("GET", `${stranger.url}/status`)).body).toMatchObject({ keys: 0 });
+      const headers = { authorization: `Bearer ${stranger.env.REQUIREPASS}` };
+      const { body } = await call("GET", `${stranger.url}/status`, undefined, headers);
+      expect(body).toMatchObject({ keys: 0 });
     } finally {
       await other.stop();
     }
   }
 
   test("that is new does not enlist a pod of another namespace at a member's address", async () => {
-    expect(await kubelet.run([CREATE_SECRET, ...DEPLOY])).not.toContain("no peer secret");
-    await expectStrangerRefused({ hasSecret: true });
+    expect(await kubelet.run([...CREATE_SECRETS, ...DEPLOY])).not.toContain("no peer secret");
+    await expectStrangerRefused();
   });
 
-  test("of the last release upgrades pod by pod, and can then be protected too", async () => {
+  test("of the last release is told to add credentials, and then upgrades pod by pod", async () => {
     const released = await Bun.$`git show ${RELEASES[PREVIOUS]}:${FILE}`.text();
     await plane.kubectl(["apply", "-f", "-"], released.replace("image: kvnode", "$&:previous"));
     await kubelet.run(["deploy/kubernetes/rollout.sh"]);
-    await whileCounting(urls(), async () => {
-      const output = await kubelet.run(DEPLOY);
-      expect(output.match(/Replacing/g)).toHaveLength(3);
-      expect(output).toContain("no peer secret");
-      await kubelet.run(commandsUnder("Add the secret to a running installation").flat());
+    const [addPeerSecret = [], createPassword = [], requirePassword = []] = commandsUnder(
+      "Add credentials to a running installation",
+    );
+    const refusal = await kubelet.run([DEPLOY[0]!, "deploy/kubernetes/rollout.sh || true"]);
+    expect(refusal).toContain("no pod was replaced, because the Secret kvnode-password is missing");
+    await kubelet.run(createPassword);
+    await whileCounting(urls(), await kubelet.secret("kvnode-password"), async () => {
+      expect((await kubelet.run(addPeerSecret)).match(/Replacing/g)).toHaveLength(6);
+      await kubelet.run(requirePassword);
     });
-    await expectStrangerRefused({ hasSecret: false });
+    for (const url of urls()) expect((await call("GET", `${url}/kv/count`)).status).toBe(401);
+    await expectStrangerRefused();
   });
 });

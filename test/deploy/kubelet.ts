@@ -18,6 +18,8 @@ import type { ControlPlane } from "./control-plane.ts";
 const SYNC_EVERY_MS = 100;
 /** For example `kvnode-0.kvnode-nodes:5000`. */
 const POD_ADDRESS = /kvnode[a-z-]*-\d+\.[a-z-]+:\d+/g;
+const PRINT_PASSWORD =
+  "get secret kvnode-password --ignore-not-found --template '{{base64decode .data.password}}'";
 
 interface Probe {
   readonly httpGet: { readonly path: string; readonly port: string };
@@ -31,7 +33,10 @@ interface Container {
   readonly env: readonly {
     readonly name: string;
     readonly value?: string;
-    readonly valueFrom?: { readonly fieldRef: { readonly fieldPath: string } };
+    readonly valueFrom?: {
+      readonly fieldRef?: { readonly fieldPath: string };
+      readonly secretKeyRef?: { readonly name: string; readonly key: string };
+    };
   }[];
   readonly envFrom?: readonly { readonly secretRef: { name: string; optional?: boolean } }[];
   readonly livenessProbe: Probe;
@@ -105,17 +110,27 @@ export class Kubelet {
   /** Runs documented commands, and returns their output. Only `kubectl exec` is emulated. */
   async run(lines: readonly string[]): Promise<string> {
     const options = [...this.#plane.kubectlOptions, `--namespace=${this.#namespace}`].join(" ");
+    const password = `REQUIREPASS=$(kubectl ${options} ${PRINT_PASSWORD})`;
     const script = lines.map((line) =>
       line.includes("kubectl exec")
         ? this.translate(
-            line.replace(/kubectl exec (\S+) --/, "KVNODE_URL=http://$1.kvnode-nodes:5000"),
+            line.replace(
+              /kubectl exec (\S+) --/,
+              `${password} KVNODE_URL=http://$1.kvnode-nodes:5000`,
+            ),
           )
-        : line.replace(/^kubectl|^\S+rollout\.sh/, `$& ${options}`),
+        : line.replace(/^ *(kubectl|\S+rollout\.sh)/, `$& ${options}`),
     );
     const launch = { env: { TIMEOUT: "60" } };
     const { code, stdout, stderr } = await runShell(["set -ex", ...script].join("\n"), launch);
     expect(code, stdout + stderr).toBe(0);
     return stdout + stderr;
+  }
+
+  async secret(name: string, key = "password"): Promise<string> {
+    const { data } = await this.#get<{ data?: Record<string, string> }>(`secrets/${name}`);
+    if (data?.[key] === undefined) throw new Error(`the secret ${name} has no ${key}`);
+    return atob(data[key]);
   }
 
   /** Returns the names of the pods whose liveness probe fails now. */
@@ -171,8 +186,12 @@ export class Kubelet {
       command === undefined ? { HOST: "127.0.0.1", PORT: new URL(url).port } : {};
     Object.assign(env, await this.#secretsOf(pod));
     for (const { name: variable, value: given, valueFrom } of variables) {
+      if (valueFrom?.secretKeyRef) {
+        env[variable] = await this.secret(valueFrom.secretKeyRef.name, valueFrom.secretKeyRef.key);
+        continue;
+      }
       const value =
-        given ?? (valueFrom?.fieldRef.fieldPath === "metadata.name" ? name : this.#namespace);
+        given ?? (valueFrom?.fieldRef?.fieldPath === "metadata.name" ? name : this.#namespace);
       env[variable] = this.translate(value.replace(/\$\((\w+)\)/g, (_, other) => env[other] ?? ""))
         .replace(/0\.0\.0\.0:(\d+)/, (_, port) => this.#addressOf(pod, Number(port)))
         .replace(/^\/data/, volume);

@@ -84,6 +84,9 @@ describe.skipIf(!HAS_KUBERNETES)("Kubernetes", () => {
       ["enforce", "warn"].map((mode) => [`pod-security.kubernetes.io/${mode}`, "restricted"]),
     );
     await api("PATCH", "/api/v1/namespaces/default", { metadata: { labels } });
+    for (const name of ["kvnode-password", "kvnode-peers"]) {
+      await api("POST", "/api/v1/namespaces/default/secrets", { metadata: { name } });
+    }
     for (const name of NAMES) await plane.addVolume(name);
     for (const name of ["a", "b"]) await plane.addMachine(name);
   });

@@ -16,6 +16,8 @@ import { Kubelet } from "./kubelet.ts";
 const FOLDER = join(import.meta.dir, "../../deploy/kubernetes");
 const PODS = "/api/v1/namespaces/default/pods";
 const SETS = { "kvnode-etcd": 3, "kvnode-controller": 2, "kvnode-worker": 4 };
+const PASSWORD = crypto.randomUUID();
+const headers = { authorization: `Bearer ${PASSWORD}` };
 const newDirectory = temporaryDirectories(FAST_ROOT);
 
 interface Pod {
@@ -48,12 +50,14 @@ describe.skipIf(!HAS_KUBERNETES)("a partitioned cluster on Kubernetes", () => {
   }
 
   async function leaderSeenBy(controller: string): Promise<string | undefined> {
-    const status: ControllerStatus = (await call("GET", `${pod(controller).url}/status`)).body;
+    const status: ControllerStatus = (
+      await call("GET", `${pod(controller).url}/status`, undefined, headers)
+    ).body;
     return status.election?.leader?.id;
   }
 
   function write(value: string): Promise<readonly string[]> {
-    const options = { partitions: 64, value, timeoutMs: 20_000 };
+    const options = { partitions: 64, value, timeoutMs: 20_000, headers };
     return writeEveryPartition(pod("kvnode-worker-0").url, options);
   }
 
@@ -71,13 +75,19 @@ describe.skipIf(!HAS_KUBERNETES)("a partitioned cluster on Kubernetes", () => {
   });
 
   test("PodSecurity `restricted` admits the pods, and each kind is spread out", async () => {
-    await kubectl(
-      "create",
-      "secret",
-      "generic",
-      "kvnode-partitioned-peers",
-      `--from-literal=PEER_SECRET=${crypto.randomUUID()}`,
-    );
+    const secrets = {
+      peers: `PEER_SECRET=${crypto.randomUUID()}`,
+      password: `password=${PASSWORD}`,
+    };
+    for (const [name, data] of Object.entries(secrets)) {
+      await kubectl(
+        "create",
+        "secret",
+        "generic",
+        `kvnode-partitioned-${name}`,
+        `--from-literal=${data}`,
+      );
+    }
     await kubectl("apply", "-f", join(FOLDER, "etcd.yaml"), "-f", join(FOLDER, "partitioned.yaml"));
     const isKeptApart = async () => {
       return (await (await plane.request("GET", PODS)).text()).includes("match pod anti-affinity");
@@ -120,7 +130,12 @@ describe.skipIf(!HAS_KUBERNETES)("a partitioned cluster on Kubernetes", () => {
     await kubectl("delete", "pod", ...lost);
     for (const app of Object.keys(SETS)) await rollOut(app);
     for (const key of keys) {
-      const { body } = await call("GET", `${pod("kvnode-worker-1").url}/kv/${key}`);
+      const { body } = await call(
+        "GET",
+        `${pod("kvnode-worker-1").url}/kv/${key}`,
+        undefined,
+        headers,
+      );
       expect(body).toMatchObject({ key, value: "second" });
     }
   });

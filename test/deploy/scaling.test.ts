@@ -20,7 +20,11 @@ describe.skipIf(!HAS_KUBERNETES)("the StatefulSet", () => {
     const names = NAMES.slice(0, size);
     expect(kubelet.nodes.map(({ id }) => id).sort()).toEqual(names);
     for (const { url, env } of kubelet.nodes) {
-      const list: MemberList = (await call("GET", `${url}/members`)).body;
+      const list: MemberList = (
+        await call("GET", `${url}/members`, undefined, {
+          authorization: `Bearer ${env.REQUIREPASS}`,
+        })
+      ).body;
       expect(list).toMatchObject({ writeQuorum, members: names.map((name) => ({ name })) });
       expect(env.MEMBERS?.split(",")).toHaveLength(size);
     }
@@ -41,11 +45,15 @@ describe.skipIf(!HAS_KUBERNETES)("the StatefulSet", () => {
 
   test("grows to five pods and shrinks to three while a client counts", async () => {
     const [grow = [], shrink = []] = commandsUnder("Scale the StatefulSet");
-    await whileCounting(NAMES.slice(0, 3).map(urlOf), async () => {
-      await kubelet.run(grow);
-      await expectGroup(5, 2);
-      await kubelet.run(shrink);
-      await expectGroup(3, 1);
-    });
+    await whileCounting(
+      NAMES.slice(0, 3).map(urlOf),
+      await kubelet.secret("kvnode-password"),
+      async () => {
+        await kubelet.run(grow);
+        await expectGroup(5, 2);
+        await kubelet.run(shrink);
+        await expectGroup(3, 1);
+      },
+    );
   });
 });

@@ -2,8 +2,12 @@
 import { expect } from "bun:test";
 import { connect } from "#tools/client/connect.ts";
 
-export async function whileCounting(urls: string[], procedure: () => Promise<void>): Promise<void> {
-  const kv = connect(urls, { timeout: "20s" });
+export async function whileCounting(
+  urls: string[],
+  token: string,
+  procedure: () => Promise<void>,
+): Promise<void> {
+  const kv = connect(urls, { token, timeout: "20s" });
   let isOver = false;
   const counting = (async () => {
     for (let count = 1; !isOver; count++) {

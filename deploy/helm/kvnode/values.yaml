@@ -12,7 +12,8 @@ image:
 imagePullSecrets: []
 
 auth:
-  # Whether clients need the password. The nodes always need the peer secret.
+  # Whether clients need the password. Without it, any pod of the cluster has full access, unless
+  # networkPolicy keeps it out. The nodes always need the peer secret.
   enabled: true
   # A Secret with the password and the peer secret. By default, the chart generates one.
   # Set this with `helm template` and Argo CD, which can't read the generated Secret.
@@ -57,7 +58,8 @@ claimLabels: {}
 backup:
   enabled: false
   schedule: "0 3 * * *"
-  # Each run deletes the backups that are older than keepDays, but never the newest keepLast.
+  # Each run deletes the backups that are older than keepDays, but never the newest keepLast, nor
+  # the newest that has keys.
   keepDays: 14
   keepLast: 3
   # A PersistentVolumeClaim for the backups. By default, the chart creates one, and never deletes it.

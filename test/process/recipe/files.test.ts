@@ -34,15 +34,24 @@ interface PodSpec {
   readonly containers: readonly {
     readonly image: string;
     readonly ports: readonly { readonly containerPort: number }[];
-    readonly env: readonly { readonly name: string; readonly value?: string }[];
+    readonly env: readonly {
+      readonly name: string;
+      readonly value?: string;
+      readonly valueFrom?: object;
+    }[];
     readonly volumeMounts: readonly { readonly mountPath: string }[];
   }[];
 }
 
 interface Compose {
-  readonly services: {
-    readonly kvnode: { readonly image: string; readonly environment: Record<string, unknown> };
-  };
+  readonly services: { readonly kvnode: Service };
+}
+
+interface Service {
+  readonly image: string;
+  readonly environment: Record<string, unknown>;
+  readonly ports?: readonly string[];
+  readonly network_mode?: string;
 }
 
 const composes = ["db1", "db2", "db3"].map((machine) => {
@@ -85,6 +94,34 @@ describe("the files in deploy", () => {
       expect(environment.WRITE_QUORUM).toBeUndefined();
       expect(environment.FAILOVER_TIMEOUT).toBe("2s");
       expect(String(environment.MEMBERS).split(",")).toHaveLength(3);
+    }
+  });
+
+  test("publish the ports of Compose only to this machine, or need credentials", () => {
+    const files = ["docker-compose*.yml", "deploy/compose/*.yml"].flatMap((pattern) => [
+      ...new Bun.Glob(pattern).scanSync(ROOT),
+    ]);
+    expect(files).toContainValues(["docker-compose.yml", "deploy/compose/db1.yml"]);
+    for (const file of files) {
+      const { services } = Bun.YAML.parse(read(file)) as Compose;
+      for (const { ports = [], network_mode, environment } of Object.values(services)) {
+        for (const port of ports) expect(port, file).toMatch(/^(\$\{PUBLISH_IP:-)?127\.0\.0\.1\b/);
+        if (network_mode !== "host") continue;
+        expect(environment.REQUIREPASS, file).toMatch(/^\$\{REQUIREPASS:\?/);
+      }
+    }
+  });
+
+  test("open no node of systemd or the manifests without credentials", () => {
+    expect(unitSettings().HOST).toBeUndefined();
+    const partitioned = Bun.YAML.parse(read("deploy/kubernetes/partitioned.yaml")) as Resource[];
+    const all = [...resources, ...partitioned].flatMap(
+      ({ spec }) => spec.template?.spec.containers ?? [],
+    );
+    expect(all).toHaveLength(3);
+    const secretKeyRef = { name: expect.any(String), key: "password" };
+    for (const { env } of all) {
+      expect(env).toContainEqual({ name: "REQUIREPASS", valueFrom: { secretKeyRef } });
     }
   });
 

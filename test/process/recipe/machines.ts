@@ -35,6 +35,8 @@ export class Machines {
   /** Ports by documented address, such as `db1:5000`. */
   readonly #ports: ReadonlyMap<string, number>;
   readonly #running = new Map<string, KvnodeProcess>();
+  /** The `export` lines so far, which later commands inherit. */
+  readonly #exports: string[] = [];
 
   constructor(directory: string, addresses: readonly string[]) {
     this.#directory = directory;
@@ -48,6 +50,11 @@ export class Machines {
         mkdirSync(join(directory, name, path), { recursive: true });
       }
     }
+  }
+
+  /** Stands in for the guide's credentials, in tests whose clients send no password. */
+  omitPassword(): void {
+    writeFileSync(join(this.#directory, "secrets.env"), `PEER_SECRET=${crypto.randomUUID()}\n`);
   }
 
   get names(): readonly string[] {
@@ -71,7 +78,8 @@ export class Machines {
       const [, there = here, words = ""] = /^(?:ssh (\w+) )?(?:sudo )?(.*)$/.exec(command) ?? [];
       const [, action] =
         /^systemctl (start|stop|restart|enable|disable)(?: --now)? kvnode$/.exec(words) ?? [];
-      if (action === undefined) output += await this.#shell(words, there);
+      if (words.startsWith("export ")) this.#exports.push(words);
+      else if (action === undefined) output += await this.#shell(words, there);
       else {
         if (action !== "start" && action !== "enable") await this.#end(there, "SIGTERM");
         if (action !== "stop" && action !== "disable") this.#start(there);
@@ -101,7 +109,8 @@ export class Machines {
     );
     const PATH = [this.#directory, process.env.PATH].join(delimiter);
     const env = { ...process.env, PATH };
-    const shell = Bun.spawn(["sh", "-c", line], { cwd: this.#directory, env, stderr: "pipe" });
+    const script = [...this.#exports, line].join("\n");
+    const shell = Bun.spawn(["sh", "-c", script], { cwd: this.#directory, env, stderr: "pipe" });
     const texts = [new Response(shell.stdout).text(), new Response(shell.stderr).text()];
     const [stdout = "", stderr = ""] = await Promise.all(texts);
     if ((await shell.exited) !== 0) throw new Error(`${line}\n${stdout}${stderr}`);
@@ -114,7 +123,9 @@ export class Machines {
     const own = unit
       .filter((line) => line.startsWith("Environment="))
       .map((line) => line.slice(12));
-    const shared = valuesOf("EnvironmentFile").flatMap((file) => this.#linesOf(name, file));
+    const shared = valuesOf("EnvironmentFile").flatMap((file) =>
+      this.#linesOf(name, file.replace(/^-/, "")),
+    );
     const settings = [...own, ...shared].filter((line) => /^[A-Z_]+=/.test(line));
     const env = Object.fromEntries(
       settings.map((line) => {

@@ -18,10 +18,12 @@ afterEach(async () => {
 });
 
 /** Installs and starts three machines as docs/operate/deploy.md describes. */
-async function threeMachines(): Promise<Machines> {
+async function threeMachines({ hasPassword = false } = {}): Promise<Machines> {
   const started = new Machines(newDirectory(), THREE);
   machines = started;
-  const [install = []] = commandsUnder("Three machines");
+  const [credentials = [], install = []] = commandsUnder("Three machines");
+  if (hasPassword) await started.run(credentials);
+  else started.omitPassword();
   for (const name of started.names) await started.run(install, name);
   await allReady(started);
   return started;
@@ -53,10 +55,15 @@ async function expectKeys(group: Machines, name: string, keys: readonly string[]
 }
 
 describe("the documented three-machine deployment", () => {
+  test("serves only clients that know its password", async () => {
+    const group = await threeMachines({ hasPassword: true });
+    const [, , commands = []] = commandsUnder("Three machines");
+    expect(await group.run(commands)).toContain("synced");
+    expect((await call("GET", `${group.urlOf("db1")}/kv/greeting`)).status).toBe(401);
+  });
+
   test("accepts writes at every node and survives the loss of any one machine", async () => {
     const group = await threeMachines();
-    const [, commands = []] = commandsUnder("Three machines");
-    expect(await group.run(commands)).toContain("synced");
     for (const name of group.names) {
       await put(group, name, `before-${name}`);
       await group.lose(name);
@@ -97,7 +104,8 @@ describe("the documented three-machine deployment", () => {
     const workers = ["db1:5000", "db2:5000", "db3:5000"];
     const group = new Machines(newDirectory(), ["ctl:8000", ...workers]);
     machines = group;
-    const [install = []] = commandsUnder("Three machines");
+    group.omitPassword();
+    const [, install = []] = commandsUnder("Three machines");
     const [before = [], after = []] = commandsUnder("A lost controller");
     for (const name of group.names) {
       await group.run(install.slice(0, -1), name);

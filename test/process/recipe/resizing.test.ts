@@ -25,7 +25,8 @@ afterEach(async () => {
 async function deploy(...spare: string[]): Promise<Writer> {
   const addresses = [...THREE, ...spare].map((name) => `${name}:5000`);
   machines = new Machines(newDirectory(), addresses);
-  await runOn(THREE, commandsUnder("Three machines")[0]);
+  machines.omitPassword();
+  await runOn(THREE, commandsUnder("Three machines")[1]);
   await allReady(THREE);
   writer = new Writer(httpWrite(() => machines.urlOf("db2")));
   await writer.more(50);
@@ -41,7 +42,7 @@ async function runOn(names: readonly string[], lines: readonly string[] = []): P
 
 /** The guide takes the `install` commands from the deployment, and gives only those that follow. */
 async function setUp(names: readonly string[], lines: readonly string[] = []): Promise<void> {
-  const [deployment = []] = commandsUnder("Three machines");
+  const [, deployment = []] = commandsUnder("Three machines");
   await runOn(names, [...deployment.filter((line) => line.startsWith("sudo install ")), ...lines]);
 }
 

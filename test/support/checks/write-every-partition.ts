@@ -8,12 +8,13 @@ export interface EveryPartition {
   readonly value: string;
   /** Failed writes are retried for this long. */
   readonly timeoutMs: number;
+  readonly headers?: Record<string, string>;
 }
 
 /** Writes one key in each partition through this worker, and returns the keys. */
 export async function writeEveryPartition(
   url: string,
-  { partitions, value, timeoutMs }: EveryPartition,
+  { partitions, value, timeoutMs, headers }: EveryPartition,
 ): Promise<readonly string[]> {
   const keys = new Map<number, string>();
   for (let index = 0; keys.size < partitions; index++) {
@@ -22,7 +23,7 @@ export async function writeEveryPartition(
   await Promise.all(
     [...keys].map(([partition, key]) => {
       const written = async () => {
-        const { status, text } = await call("PUT", `${url}/kv/${key}`, { value });
+        const { status, text } = await call("PUT", `${url}/kv/${key}`, { value }, headers);
         if (status !== 200) throw new Error(`HTTP ${status} ${text}`);
         return true;
       };

@@ -63,6 +63,12 @@ spec:
             {{- range $setting, $value := .Values.env }}
               {{- if not (kindIs "invalid" $value) }}{{ $_ := set $settings $setting $value }}{{ end }}
             {{- end }}
+            {{- if not .Values.auth.enabled }}
+              {{- /* Without a password, a node serves only the machines and host names that it is told to. */}}
+              {{- $names := printf "%[1]s.$(POD_NAMESPACE),%[1]s-nodes.$(POD_NAMESPACE),$(NODE_ID).%[1]s-nodes.$(POD_NAMESPACE)" $name }}
+              {{- $_ := list $names $settings.ALLOWED_HOSTS | compact | join "," | set $settings "ALLOWED_HOSTS" }}
+              {{- $_ := $settings.HOST | default "0.0.0.0" | set $settings "HOST" }}
+            {{- end }}
             {{- range $setting, $value := $settings }}
             - { name: {{ quote $setting }}, value: {{ include "kvnode.text" $value | quote }} }
             {{- end }}
