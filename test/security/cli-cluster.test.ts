@@ -10,9 +10,9 @@ const env = { ...credentials.env, TLS_CLIENT_CA: credentials.tls.TLS_CA };
 const ca = credentials.authority.cert;
 const tls = { ca, ...credentials.issue() };
 
-function startCluster(flags: string) {
+function startCluster(flags: string, settings: Record<string, string> = env) {
   const [port] = freePorts(8);
-  const run = startKvnode(`cluster --port ${port} ${flags}`.split(" "), { env });
+  const run = startKvnode(`cluster --port ${port} ${flags}`.split(" "), { env: settings });
   const url = `https://127.0.0.1:${port}`;
   const said = () => run.stdout() + run.stderr();
   return {
@@ -44,6 +44,14 @@ test.each(["--followers 1", "--partitioned --workers 2 --replicas 2 --partitions
     expect(cluster.said()).not.toContain(credentials.access.PEER_SECRET);
   },
 );
+
+test("a cluster with tokens gives its nodes a peer secret", async () => {
+  const { TOKENS_FILE } = credentials.access;
+  await using cluster = startCluster("--followers 1", { ...credentials.tls, TOKENS_FILE });
+  await cluster.until("Ctrl-C");
+  expect(await cluster.status("PUT /kv/a", "write", '{"value":1}')).toBe(200);
+  expect(await cluster.status("GET /peer", "admin")).toBe(401);
+});
 
 test("the first port of --auto-failover applies the same access rules as its nodes", async () => {
   await using cluster = startCluster("--auto-failover");

@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { Credentials } from "../support/processes/credentials.ts";
-import { GuardedNodes, logged } from "../support/processes/guarded-nodes.ts";
+import { GuardedNodes } from "../support/processes/guarded-nodes.ts";
 import type { GroupNode } from "../support/processes/kvnode-process.ts";
 import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
 
@@ -14,7 +14,7 @@ const { write: token } = credentials.tokens;
 let node: GroupNode;
 
 beforeAll(async () => {
-  [, node] = await nodes.group({ TOKENS_FILE, LOG_LEVEL: "warn" });
+  [, node] = await nodes.group({ ...credentials.access, LOG_LEVEL: "warn" });
 });
 afterAll(() => nodes[Symbol.asyncDispose]());
 
@@ -52,10 +52,6 @@ test("a cross-site page can't use the browser's saved password", async () => {
   expect((await nodes.ask(node, "GET /", { headers: followed })).status).toBe(200);
 });
 
-test("without a secret the node warns once at startup that /peer is open", () => {
-  expect(logged(node, "access.open")).toMatchObject([{ reason: expect.stringContaining("/peer") }]);
-});
-
 test("the last valid tokens stay in effect while the file is half written", async () => {
   writeFileSync(TOKENS_FILE, readFileSync(TOKENS_FILE).subarray(0, 100));
   await node.untilPrinted("line 2 must end with sha256");
@@ -83,4 +79,6 @@ test("all clients are rejected until a valid file has been loaded", async () => 
   credentials.admit(["admin"]);
   await alone.untilPrinted("audit");
   expect((await nodes.ask(alone, "GET /kv", { as: "admin" })).status).toBe(200);
+  // Without PEER_SECRET, the node admits no peer.
+  expect((await nodes.ask(alone, "GET /peer", { as: "admin" })).status).toBe(401);
 });

@@ -115,7 +115,7 @@ function refuseHttps(given: ReadonlyMap<SettingName, Given>): void {
 }
 
 /** The URLs of the other nodes that this node is configured to contact. */
-function configuredPeers(settings: Settings): readonly string[] {
+export function configuredPeers(settings: Settings): readonly string[] {
   if (settings.role === "worker") return settings.controllers;
   return settings.role === "controller" ? settings.workers : settings.followers;
 }

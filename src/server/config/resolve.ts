@@ -53,13 +53,14 @@ export function resolveSettings(parsed: Parsed, terminal: boolean): Resolved<Set
 
 function resolveCommon(role: Role, parsed: Parsed, terminal: boolean): Computed {
   const { host, port } = settingsOf(role, parsed);
+  const security = resolveSecurity(parsed, role);
   return {
     nodeId: parsed.NODE_ID ?? role,
     address: parsed.ADDRESS ?? defaultAddress(host, port),
     logFormat: parsed.LOG_FORMAT ?? (terminal ? "pretty" : "json"),
-    security: resolveSecurity(parsed, role, host),
+    security,
     opensHttp: true,
-    isProtected: false,
+    protectedMode: security.hasCredentials || parsed.HOST !== undefined ? undefined : "kvnode",
   };
 }
 

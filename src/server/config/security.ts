@@ -1,7 +1,7 @@
 /** Validates the settings for TLS, logins and the peer secret, and reports what they leave open. */
 import { hash, randomBytes } from "node:crypto";
 import { readFileSync } from "node:fs";
-import { isLoopbackHost } from "#base/endpoints/loopback.ts";
+import { hostnameOf, isLoopbackHost } from "#base/endpoints/loopback.ts";
 import { named } from "#base/text/terms.ts";
 import { parseSecrets } from "./paths.ts";
 import type { Role } from "./row.ts";
@@ -25,7 +25,7 @@ const NEEDS = [
   ["TLS_LINKS", "TLS_CA"],
 ] as const;
 
-export function resolveSecurity(parsed: Parsed, role: Role, host: string): SecuritySettings {
+export function resolveSecurity(parsed: Parsed, role: Role): SecuritySettings {
   for (const [given, needed] of NEEDS) {
     if (parsed[given] === undefined || parsed[needed] !== undefined) continue;
     throw new SettingError(`${named(needed)} is missing: set it too, or remove ${named(given)}.`);
@@ -46,6 +46,9 @@ export function resolveSecurity(parsed: Parsed, role: Role, host: string): Secur
   }
   const secrets = secretsOf(parsed);
   const isMember = role !== "leader" || Boolean(dials);
+  const hasLogins = (password ?? tokensFile) !== undefined;
+  const hasCredentials = hasLogins || parsed.TLS_CLIENT_CA !== undefined;
+  const logins = password === undefined ? "tokens" : "a password";
   return {
     tls: Object.fromEntries(PATHS.flatMap((name) => (parsed[name] ? [[name, parsed[name]]] : []))),
     tlsPolicy: {},
@@ -53,9 +56,19 @@ export function resolveSecurity(parsed: Parsed, role: Role, host: string): Secur
     tokensFile,
     credentials: password === undefined ? "token" : "password",
     users: password === undefined ? undefined : [defaultUser([hash("sha256", password)])],
-    isOpen: !isLoopbackHost(host) && (password ?? tokensFile ?? parsed.TLS_CLIENT_CA) === undefined,
-    peerSecrets: password === undefined ? secrets : secretsBesidePassword(secrets, isMember),
+    hasCredentials,
+    isOpen: !hasCredentials && parsed.HOST !== undefined && !isLoopbackHost(parsed.HOST),
+    hostNames: hostNamesOf(parsed),
+    peerSecrets: hasLogins ? secretsBeside(logins, secrets, isMember) : secrets,
   };
+}
+
+function hostNamesOf(parsed: Parsed): string[] {
+  const { ALLOWED_HOSTS = [], HOST, ADDRESS, REDIS_ADDRESS } = parsed;
+  const { FOLLOWERS, MEMBERS, CONTROLLER, WORKERS } = parsed;
+  const redis = REDIS_ADDRESS && `http://${REDIS_ADDRESS}`;
+  const urls = [ADDRESS, redis, FOLLOWERS, MEMBERS, CONTROLLER, WORKERS].flat();
+  return [...ALLOWED_HOSTS, HOST ?? [], urls.flatMap((url) => (url ? hostnameOf(url) : []))].flat();
 }
 
 export function defaultUser(hashes: User["hashes"]): User {
@@ -65,12 +78,16 @@ export function defaultUser(hashes: User["hashes"]): User {
 type Secrets = SecuritySettings["peerSecrets"];
 
 /**
- * Returns the peer secrets of a node that has a password. Such a node always needs a secret: anyone
- * who can pose as a node can read and write everything without the password.
+ * Returns the peer secrets of a node whose clients log in. Such a node always needs a secret:
+ * anyone who can pose as a node can read and write everything without logging in.
  */
-export function secretsBesidePassword(secrets: Secrets, isMember: boolean): Secrets {
+export function secretsBeside(
+  logins: "tokens" | "a password",
+  secrets: Secrets,
+  isMember: boolean,
+): Secrets {
   if (isStrict(secrets)) return secrets;
-  if (isMember) throw needsPeerSecret("with a password");
+  if (isMember) throw needsPeerSecret(`with ${logins}`);
   // A node without peers gets a secret that nobody knows, which closes the endpoints for peers.
   return [randomBytes(32).toString("hex")];
 }
@@ -123,10 +140,6 @@ export function securityWarnings({ host, security, opensHttp }: CommonSettings):
   const hasTls = tls.TLS_CERT !== undefined;
   const sentences = [
     [security.isOpen, `This node is open to anyone who can reach it: ${protection}.`],
-    [
-      hasTokens && secrets === undefined,
-      `/peer is open, so anyone can pose as a node without a token: set ${named("PEER_SECRET")}.`,
-    ],
     [
       secrets?.includes(""),
       `${named("PEER_SECRET")} also admits nodes without a secret: remove its comma once every ` +

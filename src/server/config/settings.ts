@@ -22,9 +22,15 @@ export interface Computed {
   readonly security: SecuritySettings;
   /** Whether the node listens on PORT. */
   readonly opensHttp: boolean;
-  /** Whether clients from other hosts are refused. */
-  readonly isProtected: boolean;
+  /** Undefined if other machines are served. */
+  readonly protectedMode: ProtectedMode | undefined;
 }
+
+/**
+ * Whose rule of protected mode applies. Redis's serves only loopback addresses, and admits peers
+ * that know the secret. kvnode's serves all of the machine's addresses, and no peer elsewhere.
+ */
+export type ProtectedMode = "kvnode" | "redis";
 
 export interface RedisPlace {
   readonly host: string;
@@ -63,6 +69,10 @@ export interface SecuritySettings {
   readonly credentials: "token" | "password";
   /** The users of a node that has passwords instead of TOKENS_FILE. */
   readonly users: readonly User[] | undefined;
+  /** Whether every client needs a password, a token or a certificate. */
+  readonly hasCredentials: boolean;
+  /** ALLOWED_HOSTS, and the hosts that the other settings name. */
+  readonly hostNames: readonly string[];
   /** Whether other hosts can connect without credentials or a certificate. */
   readonly isOpen: boolean;
   /** One or two secrets. An empty one admits nodes without a secret. */

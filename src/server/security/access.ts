@@ -4,14 +4,6 @@ import type { AuthFailures } from "./auth-failures.ts";
 import type { PeerSessions } from "./peer-sessions.ts";
 import type { Token } from "./tokens.ts";
 
-/**
- * The error message of protected mode. It starts like Redis's, because clients match those words.
- */
-export const PROTECTED_MODE =
-  "Redis is running in protected mode because protected mode is enabled and no password is set " +
-  "for the default user. Only clients on its own host may connect. Start it with requirepass, " +
-  "or with protected-mode no if its network is trusted.";
-
 /** Checks the credentials of clients. */
 export interface Logins {
   /**

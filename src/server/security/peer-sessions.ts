@@ -5,13 +5,13 @@
  */
 
 import { randomUUID } from "node:crypto";
-import { networkInterfaces } from "node:os";
 import type { Clock } from "#base/clock.ts";
 import { hostnameOf, isSamePlace } from "#base/endpoints/loopback.ts";
 import { type KvError, refusal } from "#base/errors.ts";
 import type { Resolver } from "#base/net/dial.ts";
 import { named } from "#base/text/terms.ts";
 import { derive, isSameProof, mac } from "./peer-proof.ts";
+import { interfaceAddresses } from "./protected-mode.ts";
 
 const CHALLENGE_MS = 10_000;
 /**
@@ -147,8 +147,4 @@ export async function isOwnAddress(
   return (await addressesOf(hostnameOf(target))).some(
     (ip) => listening.includes(ip) || (isEverywhere && ip.startsWith("127.")),
   );
-}
-
-function interfaceAddresses(): string[] {
-  return Object.values(networkInterfaces()).flatMap((all = []) => all.map((one) => one.address));
 }

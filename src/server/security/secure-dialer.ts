@@ -21,6 +21,7 @@ import { named } from "#base/text/terms.ts";
 import { PEER_PATH } from "#core/contracts/interfaces/forward-port.ts";
 import type { TlsMaterial } from "./certificates.ts";
 import { derive, HANDSHAKE_HEADER, isSameProof, mac, PROOF_HEADER } from "./peer-proof.ts";
+import { isServed, whyDenied, whyOutOfReach } from "./protected-mode.ts";
 
 export interface SecureDiallerOptions {
   /** Returns the current contents of the TLS files. */
@@ -29,6 +30,8 @@ export interface SecureDiallerOptions {
   readonly requiresTls: boolean;
   /** If undefined, the handshake is skipped. */
   readonly secrets: readonly string[] | undefined;
+  /** Whether nodes on other machines are rejected. */
+  readonly staysLocal?: boolean;
   readonly logger: Logger;
 }
 
@@ -65,12 +68,15 @@ export class SecureDialer implements Dialer {
     signal: AbortSignal,
     advanced?: Advanced,
   ): Promise<Socket> {
-    const { secrets, logger } = this.#options;
+    const { secrets, staysLocal, logger } = this.#options;
     let socket: Socket | undefined;
     const destroy = () => socket?.destroy();
     signal.addEventListener("abort", destroy);
     try {
       socket = await this.#connect(address, connect);
+      if (staysLocal && !isServed("kvnode", socket.remoteAddress ?? "")) {
+        throw new DialError(whyOutOfReach(address));
+      }
       if (secrets !== undefined) await shakeHands(socket, address, secrets, advanced);
       return socket;
     } catch (error) {
@@ -129,6 +135,8 @@ async function shakeHands(
     const exchange = await connection.exchange(requestTo(target, call), STEP_MS_MAX);
     if (exchange.kind !== "answer") throw await whyClosed(target, socket);
     advanced?.();
+    const denial = whyDenied(exchange.head);
+    if (denial !== undefined) throw new DialError(`${host} refuses this node, because ${denial}`);
     return { message: headerIn(exchange.head, HANDSHAKE_HEADER), body: exchange.body };
   }
 

@@ -14,6 +14,7 @@ import { version } from "../../../package.json";
 import { type ReadSettings, redisUrlOf } from "../config/read-settings.ts";
 import type { CommonSettings } from "../config/settings.ts";
 import type { OnLinkRules } from "../contracts/link-rules.ts";
+import { createScreen } from "../http/access/screen.ts";
 import { Connections } from "../http/connections.ts";
 import { listen, type PeerSockets } from "../http/server/server.ts";
 import type { LoadingPort } from "./loading-port.ts";
@@ -101,7 +102,7 @@ export interface ServeOptions<Link> extends ServeInput<CommonSettings> {
 /** Serves until the process is asked to stop. Throws CommandError if the port is unusable. */
 export async function serveProcess<Link>(options: ServeOptions<Link>): Promise<void> {
   const { configured, described, logger, embedder, start, whileStarting, ...others } = options;
-  const { host, port, idleTimeoutMs, maxConnections, opensHttp, isProtected } = configured;
+  const { host, port, idleTimeoutMs, maxConnections, opensHttp } = configured;
   // Catch signals before the port opens, so that whoever has seen the node can stop it gracefully.
   const stopSignal = embedder?.stops ?? catchStopSignals();
   const connections = new Connections({ connectionsMax: maxConnections, logger });
@@ -113,7 +114,14 @@ export async function serveProcess<Link>(options: ServeOptions<Link>): Promise<v
   using security = secure(options, boundPort);
   const { certificates, access, identity } = security;
   const http = { ...others, host, port, idleTimeoutMs, connections, certificates, access, fetch };
-  const open = () => listen({ ...http, identity, isProtected });
+  let peers: Application["peers"] | undefined;
+  const screen = createScreen(configured, {
+    access,
+    connections,
+    logger,
+    members: () => peers?.(),
+  });
+  const open = () => listen({ ...http, identity, screen });
   const server = opensHttp ? startupStep(open) : undefined;
   const stalls = new StallMonitor({ clock: systemClock, logger });
   using checking = new Owner(systemClock);
@@ -132,6 +140,7 @@ export async function serveProcess<Link>(options: ServeOptions<Link>): Promise<v
       stop: stopRequest.resolve,
     });
     answer = (request) => application.fetch(request);
+    peers = application.peers;
     started.resolve();
     const recipients = embedder ? undefined : application.recipients;
     const reports = recipients && new ProgressReports({ ...security, recipients, logger });

@@ -52,13 +52,11 @@ export function startSecurity(
   configured: CommonSettings,
   { logger, clients, port }: SecurityParts,
 ) {
-  const { requiresTls, peerSecrets } = configured.security;
+  const { requiresTls, peerSecrets: secrets } = configured.security;
   const { certificates, tokens, authFailures } = clients;
-  // With tokens but no peer secret, nodes use the empty string as their secret. They need a secret
-  // to be distinguished from clients.
-  const secrets = peerSecrets ?? (tokens && [""]);
   const material = () => certificates.material;
-  useDialer(new SecureDialer({ material, requiresTls, secrets, logger }));
+  const staysLocal = configured.protectedMode === "kvnode";
+  useDialer(new SecureDialer({ material, requiresTls, secrets, staysLocal, logger }));
   const identity = new PeerIdentity(() => withListeningPort(configured, port()).address);
   const moves = new Moves({ logger, identity });
   const names = new Names({ clock, logger, moves, lookUp, recognizes: identity.recognizes });

@@ -11,6 +11,7 @@ import { systemClock } from "#base/scheduling/system-clock.ts";
 import { named } from "#base/text/terms.ts";
 import { PEER_PATH } from "#core/contracts/interfaces/forward-port.ts";
 import type { CloseCause } from "#core/links/network.ts";
+import { whyDenied } from "../security/protected-mode.ts";
 import { SendWindow } from "./send-window.ts";
 import { FRAME_BYTES_MAX, type Socket } from "./socket.ts";
 import { FINAL, FRAGMENT_BYTES, framed, keepFrames, MASKED, OPCODE } from "./web-socket-frames.ts";
@@ -168,7 +169,7 @@ export class WebSocketClient implements Socket {
     } else {
       const reason = head.startsWith("HTTP/1.1 401")
         ? `it requires a peer secret; give all nodes the same ${named("PEER_SECRET")}`
-        : "the server at this address is not a kvnode node; check the address";
+        : (whyDenied(head) ?? "the server at this address is not a kvnode node; check the address");
       // A proxy responds with 502 or 504 for a node that is merely down.
       if (!head.startsWith("HTTP/1.1 5")) this.#events.refused?.(reason);
       this.#end(reason);

@@ -104,7 +104,7 @@ test("a ready stranger at a voter's address neither counts nor gets the token", 
 
 test("it works while a rolling restart changes TLS and the tokens", async () => {
   const old = new Credentials(fleet.newDirectory());
-  const env = { TLS_CA: old.tls.TLS_CA, TOKENS_FILE: old.env.TOKENS_FILE as string };
+  const env = { TLS_CA: old.tls.TLS_CA, ...old.access };
   const nodes = await fleet.startThree(["group", "disk"], env);
   const next = new Credentials(fleet.newDirectory());
   const changes = {

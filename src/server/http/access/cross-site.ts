@@ -10,8 +10,7 @@
  *   if a reverse proxy has changed `Host`.
  * - Any other request is accepted if `Origin` matches `Host`.
  *
- * This does not stop DNS rebinding, which would need a list of allowed host names. Links between
- * nodes are safe from that too, because all browser requests for one are rejected.
+ * After DNS rebinding, a page's requests are not cross-site; host-names.ts stops those.
  */
 import { type KvError, refusal } from "#base/errors.ts";
 import type { Fetch } from "../request/path.ts";

@@ -1,10 +1,9 @@
 /** Authenticates clients and other nodes, and enforces the access rules in rules.ts. */
 
-import { isLoopbackHost } from "#base/endpoints/loopback.ts";
 import { KvError, refusal } from "#base/errors.ts";
 import type { Logger } from "#base/logging/log.ts";
-import { FORWARDED_HEADER, PEER_PATH } from "#core/contracts/interfaces/forward-port.ts";
-import { type Access, type Logins, PROTECTED_MODE } from "../../security/access.ts";
+import { FORWARDED_HEADER } from "#core/contracts/interfaces/forward-port.ts";
+import type { Access, Logins } from "../../security/access.ts";
 import { HANDSHAKE_HEADER, PROOF_HEADER } from "../../security/peer-proof.ts";
 import { notProved } from "../../security/peer-sessions.ts";
 import { beyondPrefix, checkRole } from "../../security/scope.ts";
@@ -121,16 +120,6 @@ function presentedIn(header: string): string {
   if (scheme.toLowerCase() !== "basic") return word;
   const [, password = ""] = /:(.*)$/s.exec(Buffer.from(word, "base64").toString()) ?? [];
   return password;
-}
-
-/**
- * Implements protected mode, which rejects clients on other hosts. A request that claims to come
- * from a node passes, because its proof of the peer secret is checked later.
- */
-export function refuseOtherHost(request: Request, access: Access | undefined, from: string) {
-  const claimsProof = request.headers.has(PROOF_HEADER) || pathOf(request.url) === PEER_PATH;
-  if (isLoopbackHost(from) || (claimsProof && access?.peers.required)) return undefined;
-  return errorAnswer(refusal("forbidden", PROTECTED_MODE));
 }
 
 /** Responds to a handshake step or rejects an unknown peer. Undefined lets the request continue. */

@@ -15,6 +15,11 @@ export function pathOf(url: string): string {
   return query === -1 ? url.slice(start) : url.slice(start, query);
 }
 
+/** Like `pathOf`, for a URL as it was received, whose host may be short or missing. */
+export function receivedPathOf(url: string): string {
+  return url.replace(/^https?:\/\/[^/]*|\?.*/gs, "");
+}
+
 /** Whether the URL's path starts with `/kv/`. It allocates nothing, unlike `pathOf`. */
 export function isKeyUrl(url: string): boolean {
   return url.startsWith("/kv/", url.indexOf("/", "https://".length));

@@ -13,7 +13,8 @@ import { fromMarkedInstance } from "#core/contracts/protocol/hello-codec.ts";
 import type { Access } from "../../security/access.ts";
 import type { Certificates, ServerTls } from "../../security/certificates.ts";
 import { refuseBrowserLink } from "../access/cross-site.ts";
-import { gatePeer, refuseOtherHost } from "../access/guard.ts";
+import { gatePeer } from "../access/guard.ts";
+import type { Screen } from "../access/screen.ts";
 import type { Connections } from "../connections.ts";
 import { routesBySegments } from "../request/path-shapes.ts";
 import { refuseRewrittenUrl } from "../request/rewritten-url.ts";
@@ -43,8 +44,8 @@ export interface ListenOptions<Data> {
   readonly certificates?: Certificates;
   /** Undefined if access control is off. */
   readonly access?: Access | undefined;
-  /** Whether clients from other hosts are refused. */
-  readonly isProtected?: boolean | undefined;
+  /** Undefined if every machine and every host name is served. */
+  readonly screen?: Screen | undefined;
   readonly fetch: (request: Request) => Response | Promise<Response>;
 }
 
@@ -67,13 +68,13 @@ const NO_SOCKETS = { handlers: { message() {} }, upgrade: () => false };
 /** Starts listening. Throws PortError on failure. */
 export function listen<Data>(options: ListenOptions<Data>): Listeners<Server<Data>> {
   const { host, peers = NO_SOCKETS, connections, certificates, access, fetch } = options;
+  const { screen } = options;
   const withHost = certificates?.server === undefined ? withAnyHost : withLongHost;
 
   function answer(received: Request, server: Server<Data>) {
-    const request = withHost(received, connections);
-    const denied =
-      options.isProtected && refuseOtherHost(request, access, connections.addressOf(request));
+    const denied = screen?.(received);
     if (denied) return denied;
+    const request = withHost(received, connections);
     // Handle peers first: nodes must be able to connect however many clients there are.
     if (isPath(request.url, PEER_PATH)) {
       const wantsLink = request.headers.has("upgrade");

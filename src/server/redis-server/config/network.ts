@@ -5,7 +5,7 @@ import { isLoopback, isLoopbackHost } from "#base/endpoints/loopback.ts";
 import type { TlsPolicy } from "#base/endpoints/tls-policy.ts";
 import { named } from "#base/text/terms.ts";
 import { checkSocketPath } from "../../config/paths.ts";
-import { isStrict, needsPeerSecret, secretsBesidePassword } from "../../config/security.ts";
+import { isStrict, needsPeerSecret, secretsBeside } from "../../config/security.ts";
 import { SettingError } from "../../config/setting.ts";
 import type { GroupNodeSettings, RedisPlace, User } from "../../config/settings.ts";
 import type { Parsed } from "../../config/values.ts";
@@ -90,6 +90,7 @@ export function accessOf(node: GroupNodeSettings, exposure: Exposure) {
   const hasPassword = (users ?? tokensFile) !== undefined;
   return {
     isProtected,
+    hasCredentials: !admitsAll || Boolean(tls.TLS_CERT && needsCertificate),
     isOpen: admitsAll && !protects && ports.some(isExposed),
     peerSecrets: peerSecretsOf(node, { hasPassword, isProtected, isMember }),
   };
@@ -107,7 +108,7 @@ function peerSecretsOf(
     isMember,
   }: Record<"hasPassword" | "isProtected" | "isMember", boolean>,
 ) {
-  if (hasPassword) return secretsBesidePassword(peerSecrets, isMember);
+  if (hasPassword) return secretsBeside("a password", peerSecrets, isMember);
   const spansHosts = ![...members, ...followers].every(isLoopback);
   if (isMember && isProtected && spansHosts && !isStrict(peerSecrets)) {
     throw needsPeerSecret("in protected mode");

@@ -78,7 +78,7 @@ export function translate(config: RedisConfig, env: Environment, terminal = fals
   const ports = opensHttp ? [...places, http] : places;
   const tlsPolicy = tlsPolicyOf(values, own, notes);
   const exposure = { users, protects, isMember, tlsPolicy, ports };
-  const { isProtected, isOpen, peerSecrets } = accessOf(node, exposure);
+  const { isProtected, ...access } = accessOf(node, exposure);
   const effective = { node, files: isMember ? undefined : files, bind, protects };
   const parameters = parametersOf(config, effective);
   const disabledCommands = [...new Set([...node.disabledCommands, ...config.disabledCommands])];
@@ -95,12 +95,11 @@ export function translate(config: RedisConfig, env: Environment, terminal = fals
         ...node.security,
         credentials: "password",
         users,
-        isOpen,
-        peerSecrets,
+        ...access,
         tlsPolicy,
       },
       opensHttp,
-      isProtected,
+      protectedMode: isProtected ? "redis" : undefined,
       ...clientLimitsOf(values, node, notes),
       redisPlaces: places,
       redisParameters: parameters,

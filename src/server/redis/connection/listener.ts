@@ -2,7 +2,6 @@
 
 import type { Socket, SocketHandler, TCPSocketListener, UnixSocketListener } from "bun";
 import { poll } from "#base/clock.ts";
-import { isLoopbackHost } from "#base/endpoints/loopback.ts";
 import { Listeners, PortError } from "#base/net/listeners.ts";
 import { FIRST_RESERVED } from "#base/net/open-files.ts";
 import { freezeReceiveBuffer } from "#base/net/shared-port.ts";
@@ -10,10 +9,10 @@ import { listenWithMode } from "#base/net/unix-socket.ts";
 import { Owner } from "#base/scheduling/owner.ts";
 import { named } from "#base/text/terms.ts";
 import type { RedisCounts } from "#core/contracts/interfaces/service.ts";
-import type { RedisPlace } from "../../config/settings.ts";
+import type { ProtectedMode, RedisPlace } from "../../config/settings.ts";
 import type { Excerpt, RedisClient } from "../../contracts/activity.ts";
-import { PROTECTED_MODE } from "../../security/access.ts";
 import type { Certificates, ServerTls } from "../../security/certificates.ts";
+import { isServed, logDenial, refusalIn } from "../../security/protected-mode.ts";
 import type { Server } from "../session/client.ts";
 import { serveClientList } from "../session/client-list.ts";
 import type { RedisParts } from "../session/parts.ts";
@@ -38,7 +37,7 @@ export interface RedisListenerOptions extends RedisParts {
   readonly host: string;
   readonly redisPort: number | undefined;
   readonly redisPlaces: readonly RedisPlace[] | undefined;
-  readonly isProtected: boolean;
+  readonly protectedMode: ProtectedMode | undefined;
   readonly redisSocket: string | undefined;
   readonly redisSocketMode: number;
   readonly redisKeepAliveSeconds: number;
@@ -149,14 +148,14 @@ export class RedisListener {
 
   #handlers(tls: ServerTls | undefined, path?: string): SocketHandler<Data> {
     const server = this.#server;
-    const isDenied = (socket: Socket<Data>) => this.#isDenied(socket, path);
+    const denialOf = (socket: Socket<Data>) => this.#denialOf(socket, path);
     return {
       open: (opened) => this.#accept(opened, tls === undefined, path),
       handshake(opened, succeeded, error) {
         // The runtime reports an error even for an optional client certificate that is missing.
         const isChecked = tls?.rejectUnauthorized || opened.getPeerX509Certificate() !== undefined;
         if (!succeeded || (isChecked && error)) opened.terminate();
-        else if (opened.data === undefined) opened.end(isDenied(opened) ? DENIED : FULL);
+        else if (opened.data === undefined) opened.end(denialOf(opened) ?? FULL);
         else if (opened.data.client.admitted) opened.timeout(0);
       },
       data({ data: connection }, bytes) {
@@ -205,9 +204,13 @@ export class RedisListener {
     }
   }
 
-  #isDenied(socket: Socket<Data>, socketPath: string | undefined): boolean {
-    if (!this.#options.isProtected || socketPath !== undefined) return false;
-    return !isLoopbackHost(socket.remoteAddress ?? "");
+  /** The error for a client that protected mode refuses. */
+  #denialOf(socket: Socket<Data>, socketPath: string | undefined): string | undefined {
+    const { protectedMode: mode } = this.#options;
+    if (mode === undefined || socketPath !== undefined) return undefined;
+    return isServed(mode, socket.remoteAddress ?? "")
+      ? undefined
+      : `-DENIED ${refusalIn(mode)}\r\n`;
   }
 
   #accept(socket: Socket<Data>, isPlain: boolean, socketPath: string | undefined): void {
@@ -217,12 +220,13 @@ export class RedisListener {
     socket.timeout(Math.ceil(this.#options.idleTimeoutMs / 1_000));
     const handle = "fd" in socket ? Number(socket.fd) : -1;
     const isReserved = handle >= FIRST_RESERVED;
-    const isDenied = this.#isDenied(socket, socketPath);
-    if (clients.size >= clientLimits.connectionsMax || isReserved || isDenied) {
+    const denial = this.#denialOf(socket, socketPath);
+    if (clients.size >= clientLimits.connectionsMax || isReserved || denial !== undefined) {
       counts.refused += 1;
+      if (denial !== undefined) logDenial(this.#options.logger, socket.remoteAddress ?? "");
       // With TLS, the error can be sent only after the handshake, which a client could delay for a
       // long time. So a TLS connection that uses a reserved file descriptor is closed at once.
-      if (isPlain) socket.end(isDenied ? DENIED : FULL);
+      if (isPlain) socket.end(denial ?? FULL);
       else if (isReserved) socket.terminate();
       return;
     }
@@ -251,5 +255,4 @@ function defaultPlace({ host, port, certificates }: RedisListenerOptions): Redis
   return { host, port, setBy, isOptional: false, ipv6Only: false, ...(certificates.server && TLS) };
 }
 
-const DENIED = `-DENIED ${PROTECTED_MODE}\r\n`;
 const FULL = "-ERR max number of clients reached\r\n";

@@ -29,9 +29,8 @@ export interface ClusterSecurity {
  * Configures the transport for the whole process. Throws CommandError if the files are unusable.
  */
 export function secureCluster(settings: SecuritySettings): ClusterSecurity {
-  const { tls, requiresTls, tokensFile, peerSecrets } = settings;
+  const { tls, requiresTls, peerSecrets: secrets } = settings;
   const certificates = openCertificates(settings);
-  const secrets = peerSecrets ?? (tokensFile === undefined ? undefined : [""]);
   const material = () => certificates.material;
   const dialer = new SecureDialer({ material, requiresTls, secrets, logger });
   const guarded = tls.TLS_CERT !== undefined || secrets !== undefined;

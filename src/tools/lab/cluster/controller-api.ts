@@ -3,6 +3,7 @@
  * controller on that port. The nodes appear as workers that share one partition.
  */
 
+import { isLoopback } from "#base/endpoints/loopback.ts";
 import { refusal } from "#base/errors.ts";
 import { onBehalfOf } from "#base/net/http-relay.ts";
 import type {
@@ -36,11 +37,11 @@ export async function answerAsController(request: Request, gateway: Gateway) {
   const isDrain = method === "POST" && pathname === "/admin/drain";
   if (!isDrain && !(method === "GET" && /^\/(status|workers|map)$/.test(pathname)))
     return undefined;
-  if (guarded) {
+  if (guarded || !isLoopback(url)) {
     const path = isDrain ? pathname : "/status?data=false";
     const reply = await forward(new Request(url, { method, headers, signal }), path, preferred);
-    // The forwarded request only checks the caller's token. A group member has no drain endpoint,
-    // but it returns 404 only to authorized callers, so a 404 means success.
+    // The forwarded request only checks the caller's token and the host name. A group member has no
+    // drain endpoint, but it returns 404 only to authorized callers, so a 404 means success.
     if (!reply.ok && reply.status !== 404) return reply;
     await reply.body?.cancel();
   }

@@ -25,6 +25,9 @@ export interface NodePlan {
 const IDENTITY: readonly SettingName[] = ["ROLE", "HOST", "PORT", "FOLLOWERS", "CONTROLLER"];
 const OWN = [...IDENTITY, "NODE_ID", "ADDRESS", "MEMBERS", "WORKERS"];
 
+/** Nodes with logins need a peer secret, and nobody outside this cluster has to know it. */
+const OWN_SECRET = crypto.randomUUID();
+
 /** Per-node settings, which are never inherited from the command's environment. */
 function isOwn(name: SettingName): boolean {
   if (name === "REDIS_DISCOVERY") return false;
@@ -79,6 +82,8 @@ export function sharedEnvironment({
   delete shared.KVNODE_TOKEN;
   delete shared.KVNODE_TOKEN_FILE;
   shared.LOG_FORMAT = "json";
+  const hasLogins = (shared.TOKENS_FILE ?? shared.REQUIREPASS) !== undefined;
+  if (hasLogins && shared.PEER_SECRET_FILE === undefined) shared.PEER_SECRET ??= OWN_SECRET;
   return shared;
 }
 

@@ -59,6 +59,7 @@ export class VirtualNetwork {
       const host = `${nameOf(number)}:${PORT}`;
       return {
         env: {
+          HOST: "0.0.0.0",
           PORT: String(PORT),
           ADDRESS: `http://${host}`,
           BUN_CONFIG_DNS_TIME_TO_LIVE_SECONDS: "0",

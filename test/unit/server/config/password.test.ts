@@ -36,9 +36,13 @@ test.each<Texts>([
   { MEMBERS: "127.0.0.1:5000", FAILOVER_TIMEOUT: "2s" },
   { CONTROLLER: "c:1" },
   { ROLE: "controller" },
-])("a node with %j and a password needs a strict peer secret", (role) => {
-  for (const weak of [{}, { PEER_SECRET: `${PEER_SECRET},` }]) {
-    expect(refusalOf({ ...role, ...weak, REQUIREPASS })).toContain("set the same PEER_SECRET");
+])("a node with %j and a password or tokens needs a strict peer secret", (role) => {
+  const tokens = { TOKENS_FILE: "tokens" };
+  const certificates = { TLS_CERT: "a", TLS_KEY: "b", TLS_CA: "c", TLS_CLIENT_CA: "c" };
+  for (const logins of [{ REQUIREPASS }, tokens, { ...tokens, ...certificates }]) {
+    for (const weak of [{}, { PEER_SECRET: `${PEER_SECRET},` }]) {
+      expect(refusalOf({ ...role, ...weak, ...logins })).toContain("set the same PEER_SECRET");
+    }
   }
   const { settings } = readSettings({ env: { ...role, REQUIREPASS, PEER_SECRET } });
   expect(settings.security.peerSecrets).toEqual([PEER_SECRET]);

@@ -124,7 +124,7 @@ describe("the syntax", () => {
     (args) =>
       expect(run(args).settings).toMatchObject({
         security: { users: undefined },
-        isProtected: true,
+        protectedMode: "redis",
       }),
   );
 
@@ -333,7 +333,7 @@ describe("the environment", () => {
     const env = { KVNODE_PROTECTED_MODE: "no", KVNODE_REDIS_PORT: "1", KVNODE_MEMBER: "a:1" };
     expect(run("", env).settings).toMatchObject({ security: { isOpen: true }, redisPort: 1 });
     const { settings, ignored } = run("--protected-mode yes --port 2", env);
-    expect(settings).toMatchObject({ redisPort: 2, isProtected: true });
+    expect(settings).toMatchObject({ redisPort: 2, protectedMode: "redis" });
     expect(ignored).toEqual([
       "KVNODE_REDIS_PORT has no effect, because port is set: remove one of them.",
       "KVNODE_MEMBER is not a setting: did you mean KVNODE_MEMBERS?",
