@@ -46,6 +46,17 @@ export function isConfined({ prefix, acl }: Grant): boolean {
   return prefix !== "" && acl === undefined;
 }
 
+/** Whether the token may read the values of all keys, in every database. */
+export function readsEverything({ prefix, acl, allowed }: Token): boolean {
+  if (acl === undefined) return prefix === "";
+  return prefix === "" && acl.hasKeys && ["@read", "select"].every((rule) => allowed?.has(rule));
+}
+
+/** Whether the token may learn that this key exists. */
+export function coversKey({ prefix, acl }: Grant, key: string): boolean {
+  return acl?.hasKeys !== false && key.startsWith(prefix);
+}
+
 export function beyondPrefix({ name, prefix }: Grant): KvError {
   return refusal(
     "forbidden",

@@ -23,6 +23,8 @@ const LINES = Object.values(examples)
   .filter((line) => isInRedis(line, commandOf(line.split(" ")).since))
   .concat(OF_FILES, "SELECT 1", "EVAL 1 1 key", "SUBSCRIBE key", "PSUBSCRIBE k*", "PSUBSCRIBE ke*");
 
+const LISTING = /^(KEYS|SCAN|RANDOMKEY)\b/;
+
 const NAMES = [...PARENTS, ...Object.entries(COMMANDS)].flatMap(([name, { since }]) =>
   isInRedis(name, since) ? name : [],
 );
@@ -51,6 +53,9 @@ const USERS = {
   app: "~* +@all -@dangerous",
   reader: "~* &* +@read",
   listener: "~app:* &* +psubscribe +monitor +info +client",
+  keyless: "&* +@all",
+  watcher: "~* +@read +select +monitor",
+  info: "~* +info +monitor",
   narrow: "~app:* &app:* +@all -set -exec -blpop -get +get|app:a",
   nobody: "-@all",
   mailcow: "~QW_* -@all +get +hget +ping",
@@ -83,14 +88,17 @@ async function askAs(user: string, lines: readonly Line[], server = kvnode): Pro
   return await wire.pipelined(lines);
 }
 
+/** The lines that Redis denies, and the listings, which kvnode denies without a key pattern. */
 async function dryRun(user: string, lines: readonly string[]): Promise<string[]> {
+  const [description = ""] = await askAs("root", [`ACL GETUSER ${user}`], redis);
+  const hasKeys = !description.includes("keys\r\n$0\r\n");
   const replies = await askAs(
     "root",
     lines.map((line) => `ACL DRYRUN ${user} ${line}`),
     redis,
   );
   expect(replies.filter((reply) => reply.startsWith("-"))).toEqual([]);
-  return lines.filter((_, at) => replies[at] !== OK);
+  return lines.filter((line, at) => replies[at] !== OK || (!hasKeys && LISTING.test(line)));
 }
 
 function isImmediate(line: string): boolean {
@@ -126,7 +134,12 @@ beforeAll(async () => {
   );
   writeFileSync(path, ["user default on nopass -@all +echo", ...lines].join("\n"));
   const flags = ["--save", "", "--aclfile", path];
-  kvnode = await start(newDirectory(), flags, { env: { KVNODE_PORT: `${httpPort}` } });
+  const env = {
+    KVNODE_PORT: `${httpPort}`,
+    KVNODE_SLOWLOG_THRESHOLD: "0",
+    KVNODE_NOTIFY_KEYSPACE_EVENTS: "K$",
+  };
+  kvnode = await start(newDirectory(), flags, { env });
   if (hasReference()) redis = await start(newDirectory(), flags, REFERENCES["Redis 7.4"]);
 });
 
@@ -158,7 +171,8 @@ describe.if(hasReference())("as in Redis", () => {
     expect(LINES.filter((_, at) => replies[at] !== ":1\r\n")).toEqual(await dryRun(user, LINES));
   });
 
-  test.each(Object.keys(USERS))("%s gets the same replies, also from scripts", async (user) => {
+  const alike = Object.keys(USERS).filter((user) => user !== "keyless");
+  test.each(alike)("%s gets the same replies, also from scripts", async (user) => {
     const library =
       "#!lua name=a\n" +
       "redis.register_function('f', function(_, a) return redis.pcall(unpack(a)) end)";
@@ -197,15 +211,71 @@ test.each((["Redis 7.4", "Redis 8", "Valkey"] as const).filter((it) => hasRefere
 
 test("a user's key prefix limits neither its channels nor its view of the server", async () => {
   using subscriber = await dialAs("listener");
-  using monitor = await dialAs("listener");
   using root = await dialAs("root");
-  expect(await monitor.ask("INFO memory")).toContain("used_memory:");
-  expect(await monitor.ask("CLIENT LIST")).toContain("user=root");
+  expect(await subscriber.ask("INFO memory")).toContain("used_memory:");
+  expect(await subscriber.ask("CLIENT LIST")).toContain("user=root");
   await subscriber.ask("PSUBSCRIBE *");
-  await monitor.ask("MONITOR");
   expect(await root.ask("PUBLISH news 1")).toBe(":1\r\n");
   expect(await subscriber.reply()).toContain("news");
-  expect(await monitor.reply()).toContain('"PUBLISH" "news"');
+});
+
+describe("a user sees no key or value that it may not read", () => {
+  test("in MONITOR or an RDB file", async () => {
+    const advice = "needs the rules ~* +@read +select";
+    for (const user of ["listener", "tenant", "keyless", "info"]) {
+      expect((await askAs(user, ["MONITOR"]))[0], user).toContain(advice);
+    }
+    for (const user of ["tenant", "keyless"]) {
+      const [, reply] = await askAs(user, ["REPLCONF capa eof rdb-only 1", "SYNC"]);
+      expect(reply, user).toContain(advice);
+    }
+    using monitor = await dialAs("watcher");
+    expect(await monitor.ask("MONITOR")).toBe(OK);
+    await askAs("root", ["SET card 4111"]);
+    expect(await monitor.reply()).toContain('"AUTH"');
+    expect(await monitor.reply()).toContain('"SET" "card" "4111"');
+  });
+
+  test("in a listing", async () => {
+    const listings = ["KEYS *", "SCAN 0", "RANDOMKEY"];
+    const lines = [...listings, ...listings.map((line) => inScript("call", line))];
+    for (const reply of await askAs("keyless", lines)) expect(reply).toContain("a key pattern");
+  });
+
+  test("in the slow log", async () => {
+    await askAs("root", ["MSET card 1 app:slow 1"]);
+    const logOf = async (user: string) => (await askAs(user, ["SLOWLOG GET -1"])).join();
+    expect(await logOf("root")).toContain("card");
+    expect(await logOf("tenant")).toContain("app:slow");
+    expect(await logOf("tenant")).not.toContain("card");
+    expect(await logOf("exporter")).toContain("... (2 more arguments)");
+    expect(await logOf("exporter")).not.toMatch(/card|app:/);
+  });
+
+  test("in keyspace events or invalidations", async () => {
+    using listener = await dialAs("listener");
+    using keyless = await dialAs("keyless");
+    await listener.ask("PSUBSCRIBE *");
+    await keyless.oneByOne(["HELLO 3", "CLIENT TRACKING ON BCAST", "PSUBSCRIBE *"]);
+    await askAs("root", ["SET card 1", "SET app:a 1"]);
+    expect(await listener.reply()).toContain("__keyspace@0__:app:a");
+    await askAs("root", ["PUBLISH news 1"]);
+    expect(await keyless.reply()).toContain("news");
+  });
+
+  test("in a node's status", async () => {
+    await askAs("root", ["SET card 4111"]);
+    const textOf = async (user: string) => {
+      const headers = { authorization: `Bearer ${user}` };
+      return (await fetch(`http://${HOST}:${httpPort}/status`, { headers })).text();
+    };
+    expect(await textOf("root")).toContain('"card":"4111"');
+    for (const user of ["exporter", "keyless", "info"]) {
+      const text = await textOf(user);
+      expect(text, user).toContain('"data_count"');
+      expect(text, user).not.toContain('"card"');
+    }
+  });
 });
 
 test.each(["AUTH reader reader", "HELLO 2 SETNAME auth AUTH reader reader"])(

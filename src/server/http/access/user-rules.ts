@@ -32,23 +32,34 @@ const NEEDS: readonly (readonly [endpoints: RegExp, rules: readonly string[]])[]
 ];
 const OTHERWISE = ["~*", "@all"];
 
+function rulesOf(endpoint: string): readonly string[] {
+  return NEEDS.find(([endpoints]) => endpoints.test(endpoint))?.[1] ?? OTHERWISE;
+}
+
+/** Whether the caller may see the keys and values of database 0 in another response. */
+export function mayDump(token: Token | undefined): boolean {
+  if (token === undefined) return true;
+  if (token.prefix !== "") return false;
+  return token.acl === undefined || rulesOf("GET /dump").every((rule) => has(token, rule));
+}
+
 /** Throws `forbidden` unless the user may run the Redis commands that do what the request does. */
 export function checkUser(token: Token, { method, url }: Request): void {
   const path = pathOf(url).replace(/^\/via\/[^/]*/, "");
   const endpoint = `${method === "HEAD" ? "GET" : method} ${path}`;
-  const rules = NEEDS.find(([endpoints]) => endpoints.test(endpoint))?.[1] ?? OTHERWISE;
-  for (const rule of rules) checkHas(token, rule);
+  for (const rule of rulesOf(endpoint)) checkHas(token, rule);
   if (!token.allowed?.has("select") && databaseIn(url) !== 0) checkHas(token, "select");
 }
 
-/**
- * Throws `forbidden` unless the user has the rule. A key prefix is enough for `~*` (all keys),
- * because each key is checked later.
- */
-function checkHas({ name, acl, allowed }: Token, rule: string): void {
-  const has =
-    rule === "~*" ? acl?.hasKeys : rule === "&*" ? acl?.channels.includes("*") : allowed?.has(rule);
-  if (has) return;
+/** A key prefix is enough for `~*` (all keys), because each key is checked later. */
+function has({ acl, allowed }: Token, rule: string): boolean | undefined {
+  if (rule === "~*") return acl?.hasKeys;
+  return rule === "&*" ? acl?.channels.includes("*") : allowed?.has(rule);
+}
+
+function checkHas(token: Token, rule: string): void {
+  if (has(token, rule)) return;
+  const { name } = token;
   throw refusal(
     "forbidden",
     `The user ${name} needs the rule ${rule.endsWith("*") ? "" : "+"}${rule} for this request; ` +

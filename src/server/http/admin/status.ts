@@ -12,6 +12,8 @@ import {
 import type { PartitionedService, Readiness } from "#core/contracts/interfaces/service.ts";
 import { flag, object, text, whole } from "#core/contracts/schema.ts";
 import { generationOf } from "#core/entries/formats/epoch.ts";
+import { tokenOf } from "../access/caller.ts";
+import { mayDump } from "../access/user-rules.ts";
 import { inQuery, type RouteDoc } from "../openapi/openapi.ts";
 import type { HttpParts } from "../parts.ts";
 import { flagOf } from "../request/query.ts";
@@ -37,8 +39,8 @@ export function status(parts: HttpParts, extra: StatusExtra) {
       schema: object({ ...MEMBER_STATUS, ...SERVER_STATUS, ...extra.fields }),
     },
   };
-  return route("GET /status", doc, (_, query) => {
-    const withData = flagOf(query, "data") ?? true;
+  return route("GET /status", doc, (request, query) => {
+    const withData = (flagOf(query, "data") ?? true) && mayDump(tokenOf(request));
     const canonical = JSON.stringify(ownStatus(parts));
     return jsonText(`${canonical.slice(0, -1)},${extra.members({ withData })}}`);
   });

@@ -119,7 +119,8 @@ export function statusData(service: KvService): StatusExtra {
       data_count: whole(1, "For compatibility: the same as `keys`."),
       data: optional(
         anyObject({ example: { greeting: "hello" } }),
-        "Up to 1,000 keys with values of up to 16 KiB. Absent if the node refuses to read them.",
+        "Up to 1,000 keys with values of up to 16 KiB. Absent if the node refuses to read them, " +
+          "or the user may not.",
       ),
       data_truncated: optional(flag(false)),
     },

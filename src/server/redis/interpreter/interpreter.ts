@@ -13,7 +13,7 @@ import { findFunction, sourceOf } from "../functions/stored-libraries.ts";
 import { BudgetExceeded, type Run, type Script } from "../lua/run.ts";
 import { runningMs } from "../lua/running-time.ts";
 import { hasFlag } from "../lua/shebang.ts";
-import { prefixOf } from "../pubsub/channels.ts";
+import { keyScopeOf, prefixOf } from "../pubsub/channels.ts";
 import { errorReply, failsOneCommand } from "../resp/errors.ts";
 import { isNil, type Reply, toBytes } from "../resp/reply.ts";
 import { isCompileError, scriptOf } from "../scripts/cache.ts";
@@ -92,7 +92,7 @@ function runFunction(call: RedisCall, view: View, parts: InterpreterParts): Inte
   }
   if (flags.includes("allow-oom")) view.work.startRemoval();
   const writes = call.writes && !onlyReads;
-  const instance = parts.server.scripts.variables.take(sha, prefixOf(call.grant), view);
+  const instance = parts.server.scripts.variables.take(sha, keyScopeOf(call.grant), view);
   // The engine discards this run, and repeats it once the variables are committed.
   if (instance === undefined) return { reply: "", messages: undefined };
   const called = { name, ...instance, source: () => sourceOf(view, library) };

@@ -45,6 +45,8 @@ export interface Recipient {
   readonly client: { readonly protocol: Protocol; readonly quits: boolean; readonly ip: string };
   /** The subscriber receives only the channels that start with these bytes. */
   readonly prefix: string;
+  /** The subscriber receives only the events of keys that start with these bytes. */
+  readonly keyScope: string;
   /** What the subscriber's subscriptions count toward the node's limits. */
   readonly held: { bytes: number; weight: number };
 }
@@ -167,7 +169,7 @@ export class Channels {
 
   /** Returns what `publish` would, without sending anything. */
   countSubscribers(channel: string, kind: ChannelKind = "channel"): number {
-    return this.#visit(kind, channel, channel);
+    return this.#visit(kind, channel);
   }
 
   /**
@@ -218,22 +220,23 @@ export class Channels {
     this.census.stamp = undefined;
   }
 
-  #deliver(channel: string, message: string, kind: ChannelKind, scope = channel): number {
+  #deliver(channel: string, message: string, kind: ChannelKind, key?: string): number {
     if (this.#budget.usedBytes === 0) return 0;
-    const count = this.#visit(kind, channel, scope, new Envelope(channel, message, kind));
+    const count = this.#visit(kind, channel, key, new Envelope(channel, message, kind));
     this.deliveries.limit();
     return count;
   }
 
   /**
-   * Counts the channel's subscribers, leaving out any whose key prefix does not match `scope`. If
-   * `envelope` is given, it is also delivered to them.
+   * Counts the channel's subscribers, leaving out any who may not see the channel or, for a
+   * keyspace event, its `key`. If `envelope` is given, it is also delivered to them.
    */
-  #visit(kind: ChannelKind, channel: string, scope: string, envelope?: Envelope): number {
+  #visit(kind: ChannelKind, channel: string, key?: string, envelope?: Envelope): number {
     let count = 0;
     const visit = (recipients: Iterable<Recipient> = [], pattern?: string) => {
-      for (const { mailbox, client, prefix } of recipients) {
-        if (client.quits || (prefix !== "" && !scope.startsWith(prefix))) continue;
+      for (const { mailbox, client, prefix, keyScope } of recipients) {
+        const scope = key === undefined ? prefix : keyScope;
+        if (client.quits || (scope !== "" && !(key ?? channel).startsWith(scope))) continue;
         envelope?.deliver(mailbox, client.protocol, pattern);
         count += 1;
       }
@@ -263,4 +266,12 @@ export function checkChannel(name: string, token: Grant | undefined): void {
 /** A token's prefix, with one character per byte. */
 export function prefixOf(token: Pick<Token, "prefix"> | undefined): string {
   return token?.prefix ? toByteString(token.prefix) : "";
+}
+
+/** No byte string starts with this. */
+const NO_KEYS = "\u0100";
+
+/** Like `prefixOf`, but no key starts with the result for a user who has no key pattern. */
+export function keyScopeOf(token: Pick<Token, "prefix" | "acl"> | undefined): string {
+  return token?.acl?.hasKeys === false ? NO_KEYS : prefixOf(token);
 }

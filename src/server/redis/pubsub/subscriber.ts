@@ -4,7 +4,7 @@ import { checkScope } from "../../security/scope.ts";
 import type { Token } from "../../security/tokens.ts";
 import { copyOf } from "../resp/parser.ts";
 import { echoed, fail, joined, nil, type Protocol, type Reply } from "../resp/reply.ts";
-import { type Channels, channelPrefixOf, type Recipient } from "./channels.ts";
+import { type Channels, channelPrefixOf, keyScopeOf, type Recipient } from "./channels.ts";
 import { type Kind, LETTERS } from "./envelope.ts";
 import type { Mailbox } from "./mailbox.ts";
 
@@ -28,6 +28,7 @@ export class Subscriber implements Recipient {
   } as const;
   readonly held = { bytes: 0, weight: 0 };
   prefix = "";
+  keyScope = "";
   #channels: Channels;
   #token: Token | undefined;
 
@@ -101,6 +102,7 @@ export class Subscriber implements Recipient {
     token?.revoked.addEventListener("abort", this.#revoked);
     this.#token = token;
     this.prefix = prefix;
+    this.keyScope = keyScopeOf(token);
   }
 
   close(): void {

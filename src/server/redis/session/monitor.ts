@@ -1,5 +1,6 @@
 /** Reports the commands that have run to INFO commandstats and to the connections in MONITOR. */
 
+import { readsEverything } from "../../security/scope.ts";
 import { Frame } from "../pubsub/mailbox.ts";
 import type { Args } from "../resp/parser.ts";
 import type { Client, NamedCommand } from "./client.ts";
@@ -26,10 +27,15 @@ function show(command: NamedCommand, args: Args, client: Client): void {
   for (const monitor of server.monitors) {
     const { mailbox } = monitor.toSubscriber();
     // The monitor's token may have been revoked or replaced since it ran MONITOR.
-    if (!monitor.isAdmin && !monitor.token?.allowed?.has("monitor")) mailbox.disconnect();
+    if (!mayMonitor(monitor)) mailbox.disconnect();
     else if (!monitor.quits) mailbox.push(frame);
   }
   server.channels.deliveries.limit();
+}
+
+function mayMonitor({ isAdmin, token }: Client): boolean {
+  if (token === undefined) return isAdmin;
+  return (isAdmin || token.allowed?.has("monitor") === true) && readsEverything(token);
 }
 
 function quoted(command: NamedCommand, args: Args): string {

@@ -1,7 +1,7 @@
 /** One connection's tracking: what it has read, and when it is told about a change. */
 
 import { INJECTED_BUG } from "#core/contracts/injected-bug.ts";
-import { prefixOf } from "../pubsub/channels.ts";
+import { keyScopeOf } from "../pubsub/channels.ts";
 import { frameOf } from "../pubsub/envelope.ts";
 import type { Frame } from "../pubsub/mailbox.ts";
 import type { Subscriber } from "../pubsub/subscriber.ts";
@@ -76,7 +76,7 @@ export class Tracker {
     this.mode = mode;
     this.client = client;
     this.#table = client.server.tracking.table;
-    this.#scope = prefixOf(client.token);
+    this.#scope = keyScopeOf(client.token);
   }
 
   get isReading(): boolean {
@@ -156,7 +156,7 @@ export class Tracker {
   }
 
   tokenChanged(): void {
-    const scope = prefixOf(this.client.token);
+    const scope = keyScopeOf(this.client.token);
     if (scope !== this.#scope && this.#partitions.size + this.prefixes.length > 0) this.flush();
     this.#scope = scope;
   }

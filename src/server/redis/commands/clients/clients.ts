@@ -5,6 +5,7 @@ import type { Args } from "../../resp/parser.ts";
 import { fail, integer, OK, type Reply, verbatim } from "../../resp/reply.ts";
 import type { Client } from "../../session/client.ts";
 import { actEverywhere } from "../../session/client-list.ts";
+import { checkReadsEverything } from "../table/permissions.ts";
 import { toCount, toInteger } from "../toolkit/arguments.ts";
 import { atNode, inGroup } from "../toolkit/shapes.ts";
 
@@ -132,6 +133,7 @@ function ignoreSwitch([, , mode = ""]: Args): Reply {
 }
 
 function monitor(_: Args, client: Client): Reply {
+  checkReadsEverything(client.token, "MONITOR");
   client.server.monitors.add(client);
   return OK;
 }

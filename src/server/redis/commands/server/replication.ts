@@ -1,10 +1,12 @@
 /** The commands of Redis's replication that work without a replica. */
+
 import { checkJoined } from "#core/contracts/interfaces/peers.ts";
 import { syntaxError } from "../../resp/errors.ts";
 import type { Args } from "../../resp/parser.ts";
 import { fail, OK, type Reply } from "../../resp/reply.ts";
 import type { Client } from "../../session/client.ts";
 import type { RdbScope } from "../../session/rdb-source.ts";
+import { checkReadsEverything } from "../table/permissions.ts";
 import { toInteger } from "../toolkit/arguments.ts";
 import { atNode, inGroup } from "../toolkit/shapes.ts";
 import { RdbTransfer } from "./rdb-transfer.ts";
@@ -113,5 +115,7 @@ function checkSync(_: Args, client: Client): void {
 }
 
 function sync(_: Args, client: Client): Promise<Reply> {
-  return new RdbTransfer(client).run(SYNC_OPTIONS.get(client)?.scope ?? "everything");
+  const scope = SYNC_OPTIONS.get(client)?.scope ?? "everything";
+  if (scope === "everything") checkReadsEverything(client.token, "SYNC");
+  return new RdbTransfer(client).run(scope);
 }

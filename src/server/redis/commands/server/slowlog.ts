@@ -1,5 +1,6 @@
 /** SLOWLOG. It shows the requests of both protocols, with their keys as the only arguments. */
 import type { SlowRequest } from "#core/contracts/api/answers.ts";
+import { coversKey } from "../../../security/scope.ts";
 import { badSubcommand } from "../../resp/errors.ts";
 import type { Args } from "../../resp/parser.ts";
 import { array, bulk, integer, keyBulk, OK, type Reply } from "../../resp/reply.ts";
@@ -35,15 +36,18 @@ export const SLOWLOG = inGroup("server", {
   },
 });
 
-function get([, , asked, ...others]: Args, { server }: Client): Reply {
+function get([, , asked, ...others]: Args, { server, token }: Client): Reply {
   if (others.length > 0) throw badSubcommand(["SLOWLOG", "GET"]);
   const count = asked === undefined ? DEFAULT_COUNT : toCount(asked, INVALID_COUNT, -1);
   const requests = server.slowLog.requests();
-  return array((count === -1 ? requests : requests.slice(0, count)).map(entryOf));
+  const shown = count === -1 ? requests : requests.slice(0, count);
+  return array(shown.map((request) => entryOf(request, token)));
 }
 
-function entryOf(request: SlowRequest): Reply {
-  const { id, at, totalMs, operation, keys, keyCount, client, clientName } = request;
+/** Keys that the token does not cover are only counted. */
+function entryOf(request: SlowRequest, token: Client["token"]): Reply {
+  const { id, at, totalMs, operation, keyCount, client, clientName } = request;
+  const keys = request.keys.filter((key) => token === undefined || coversKey(token, key));
   const more = keyCount > keys.length ? [`... (${keyCount - keys.length} more arguments)`] : [];
   return array([
     integer(id),

@@ -2,7 +2,8 @@
 
 import { compileGlob } from "#base/keyspace/glob.ts";
 import type { Acl, Grant } from "#core/contracts/requests/operations.ts";
-import { beyondPrefix, beyondRole } from "../../../security/scope.ts";
+import { beyondPrefix, beyondRole, readsEverything } from "../../../security/scope.ts";
+import type { Token } from "../../../security/tokens.ts";
 import { includesRole } from "../../../security/tokens-file.ts";
 import { prefixOf } from "../../pubsub/channels.ts";
 import {
@@ -12,6 +13,7 @@ import {
   RefusalWithSentence,
 } from "../../resp/errors.ts";
 import type { Args } from "../../resp/parser.ts";
+import { ReplyError } from "../../resp/reply.ts";
 import type { NamedCommand, NodeCommand } from "../../session/client.ts";
 import { categoriesOf, keyArguments } from "./command.ts";
 
@@ -25,6 +27,9 @@ type Verdict = true | readonly string[];
 const VERDICTS = new Map<string, Map<NamedCommand, Verdict>>();
 const GLOBS = new Map<string, (channel: string) => boolean>();
 
+/** The commands that reveal keys which are not among their arguments. */
+const LISTINGS = new Set(["KEYS", "SCAN", "RANDOMKEY"]);
+
 const newVerdicts = () => new Map<NamedCommand, Verdict>();
 
 /** Redis's words for why the user may not run the command. Undefined if no ACL rule forbids it. */
@@ -34,6 +39,9 @@ export function denialOf(user: Grant, command: NamedCommand, args: Args): string
   const verdict = verdictOf(acl.commands, command);
   if (verdict !== true && !verdict.includes(args[1]?.toLowerCase() ?? "")) {
     return mayNotRun(user.name, nameOf(command));
+  }
+  if (!acl.hasKeys && LISTINGS.has(command.typed)) {
+    return `${NO_KEY_ACCESS}. Give the user ${user.name} a key pattern, such as ~*.`;
   }
   if (!acl.hasKeys || user.prefix !== "") {
     const prefix = prefixOf(user);
@@ -55,6 +63,15 @@ export function checkCommand(token: Grant, command: NamedCommand): void {
   if (needs === "admin" && token.prefix !== "") {
     throw new RefusalWithSentence(mayNotRun(token.name, nameOf(command)), beyondPrefix(token));
   }
+}
+
+/** Throws unless the token may run a command that shows all keys and values. */
+export function checkReadsEverything(token: Token | undefined, typed: string): void {
+  if (token === undefined || readsEverything(token)) return;
+  throw new ReplyError(
+    `NOPERM ${NO_KEY_ACCESS}. ${typed} shows all keys and values, so the user ${token.name} ` +
+      "needs the rules ~* +@read +select.",
+  );
 }
 
 export function verdictOf(rules: string, command: NamedCommand): Verdict {
