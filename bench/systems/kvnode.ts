@@ -72,7 +72,7 @@ export async function startKvnode(
       `followers: ${followers}, write quorum: ${writeQuorum}`,
     onBun: true,
     async connect({ quorum = options.quorum, atFollower, conditional = false, ...point }) {
-      // Unlike the Redis port, a follower's HTTP port reads locally by default.
+      // Without FAILOVER_TIMEOUT, a follower's HTTP port would read locally by default.
       const { valueBytes, readPath = atFollower ? "/kv/{key}?level=linearizable" : undefined } =
         point;
       if (quorum !== writeQuorum) {

@@ -58,6 +58,7 @@ const TIMERS = {
   "core/replication/clock/clock-keeper.ts": 1,
   "core/replication/election/candidate.ts": 3,
   "core/replication/election/election-timer.ts": 1,
+  "core/replication/election/lease-wait.ts": 1,
   "core/replication/group/group-cache.ts": 1,
   "core/replication/leader/handover.ts": 1,
   "core/replication/leader/proposer.ts": 2,

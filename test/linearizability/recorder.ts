@@ -15,8 +15,8 @@ import { toRequest } from "../../bench/load/request.ts";
 export interface RecorderOptions {
   /** Returns the URL of the node for the next operation, such as `http://127.0.0.1:5000`. */
   readonly targetOf: (kind: Operation["kind"], client: number) => string;
-  /** The read level; linearizable by default. */
-  readonly level?: "linearizable" | "local";
+  /** The read level, which is linearizable if unset. `default` leaves it to the node. */
+  readonly level?: "linearizable" | "local" | "default";
   readonly clients: number;
   /** The total number of operations of all clients. */
   readonly operations: number;
@@ -128,7 +128,7 @@ class Client {
   ask(target: string, { key, kind, value }: Question): Promise<RequestResult> {
     const { promise, resolve } = Promise.withResolvers<RequestResult>();
     this.#settle = resolve;
-    const query = kind === "read" ? `?level=${this.#level}` : "";
+    const query = kind === "read" && this.#level !== "default" ? `?level=${this.#level}` : "";
     const request = toRequest({
       method: METHODS[kind],
       path: `/kv/${encodeURIComponent(key)}${query}`,

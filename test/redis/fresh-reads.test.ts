@@ -113,8 +113,8 @@ describe("a follower that lags far behind", () => {
   });
 });
 
-test("a follower waits for its leader after a pause, and reads locally without one", async () => {
-  const pair = await nodes.pair();
+test("a follower waits for its leader after a pause, and fails reads without one", async () => {
+  const pair = await nodes.pair({ REPLICATION_TIMEOUT: "1s" });
   using writer = dial(pair.leader);
   using reader = dial(pair.follower);
   await writer.oneByOne(["SET kept 1", "HSET session user 1"]);
@@ -134,6 +134,7 @@ test("a follower waits for its leader after a pause, and reads locally without o
   using other = dial(pair.follower);
   await other.ask("PING");
   pair.leader.kill("SIGKILL");
-  expect(await waiting).toEqual(times(16, () => bulk("1")));
-  expect(await reader.oneByOne(["GET kept", "DBSIZE"])).toEqual([bulk("1"), ":1\r\n"]);
+  for (const reply of await waiting) expect(reply).toMatch(/^-TRYAGAIN/);
+  const local = await reader.oneByOne(["READONLY", "GET kept", "DBSIZE"]);
+  expect(local).toEqual([OK, bulk("1"), ":1\r\n"]);
 });

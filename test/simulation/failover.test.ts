@@ -1,5 +1,6 @@
 /** How soon a group replaces its leader, in simulated time, and when it must not. */
 import { describe, expect, test } from "bun:test";
+import { LEASE_WAIT_MS } from "#core/replication/leader/lease.ts";
 import type { Process } from "#playground/simulation/machine.ts";
 import { byTier } from "../support/runner/tier.ts";
 import {
@@ -25,13 +26,13 @@ function run(nodes: number, fault: (trial: Trial) => void): Trial[] {
 }
 
 describe.each([3, 5])("in a group of %d", (nodes) => {
-  test.each(Object.entries(CRASHES))("writes resume at once after %s", (_, fault) => {
-    for (const { pauseMs } of run(nodes, fault)) expect(pauseMs).toBeLessThan(200);
+  test.each(Object.entries(CRASHES))("writes resume when the lease ends after %s", (_, fault) => {
+    for (const { pauseMs } of run(nodes, fault)) expect(pauseMs).toBeLessThan(LEASE_WAIT_MS + 200);
   });
 
   test.each(Object.entries(SILENCES))("%s is replaced right after the timeout", (_, fault) => {
     for (const { pauseMs, elections } of run(nodes, fault)) {
-      expect(pauseMs).toBeWithin(FAILOVER_MS, FAILOVER_MS + 200);
+      expect(pauseMs).toBeWithin(FAILOVER_MS, FAILOVER_MS + LEASE_WAIT_MS + 200);
       expect(elections.size).toBe(1);
     }
   });

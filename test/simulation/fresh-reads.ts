@@ -2,14 +2,14 @@
  * A client that reads at random nodes behind a read barrier, as the Redis port does. It reads
  * around the moments at which writes are acknowledged, when a stale read is most likely.
  *
- * A fresh read is compared with the leader that its node followed. A later leader's writes are
- * exempt, because a replaced leader that is cut off cannot know them.
+ * A fresh read must see every write that any leader had acknowledged before the read began.
  */
 
 import type { Random } from "#base/random.ts";
 import type { Freshness } from "#core/contracts/interfaces/service.ts";
 import type { Entry } from "#core/entries/formats/entry.ts";
 import { compareVersions, formatVersion } from "#core/entries/formats/version.ts";
+import type { Group } from "#core/replication/group/group.ts";
 import { createStream } from "#playground/simulation/draw.ts";
 import type { SimulatedProcess } from "#playground/simulation/group-machine.ts";
 import { between, chance, pick } from "./draw.ts";
@@ -58,6 +58,9 @@ export class FreshReads {
         this.#lastAnswered = to;
       } else if (message.type === "entries") {
         this.#sent(message.entries[0]);
+      } else if (message.type === "preVote" && this.#working) {
+        // These reads renew the leases of the leaders that may soon be replaced.
+        for (const slot of this.#slotsBefore(Infinity)) this.#read(slot, "", () => {});
       }
     });
     if (parameters.transactions.clients > 0) {
@@ -92,6 +95,12 @@ export class FreshReads {
     }
   }
 
+  /** The nodes that still lead an earlier epoch than this one, or follow such a leader. */
+  #slotsBefore(epoch: number): number[] {
+    const isBefore = ({ node }: SimulatedProcess) => (epochOf(node.group) ?? epoch) < epoch;
+    return this.#world.processes.filter(isBefore).map(({ slot }) => slot);
+  }
+
   /** A write that is acknowledged above the commit watermark is rare, so it is read everywhere. */
   #slotsToRead({ epoch, sequence }: Entry): readonly number[] {
     const { processes } = this.#world;
@@ -102,11 +111,12 @@ export class FreshReads {
     if (hasOvertaken) {
       return processes.map(({ slot }) => slot);
     }
-    return chance(this.#random, WRITES_SHARE) ? [this.#lastAnswered, this.#anySlot()] : [];
+    const some = chance(this.#random, WRITES_SHARE) ? [this.#lastAnswered, this.#anySlot()] : [];
+    return [...this.#slotsBefore(epoch), ...some];
   }
 
-  #checkSees({ name, epoch, entry }: FreshRead, writes: readonly AcknowledgedWrite[]): void {
-    for (const write of writes.filter((each) => each.entry.epoch <= epoch)) {
+  #checkSees({ name, entry }: FreshRead, writes: readonly AcknowledgedWrite[]): void {
+    for (const write of writes) {
       const isSeen = entry ? compareVersions(entry, write.entry) >= 0 : this.#mayBeDeleted(write);
       if (!isSeen) {
         const found = entry ? formatVersion(entry) : "nothing";
@@ -176,12 +186,17 @@ export class FreshReads {
   }
 }
 
-function readFresh({ node, service, name }: SimulatedProcess, key: string) {
+function epochOf({ leader, follower }: Group): number | undefined {
+  return leader?.epoch ?? follower.leadership?.epoch;
+}
+
+/** Resolves to undefined if the node would not serve the read from its replica. */
+export function readFresh({ node, service, name }: SimulatedProcess, key: string) {
   const { group } = node;
   return new Promise<FreshRead | undefined>((resolve) => {
     const reader = (freshness: Freshness) => {
       const entry = freshness === "fresh" ? readShown(service, key) : "refused";
-      const epoch = group.leader?.epoch ?? group.follower.leadership?.epoch ?? 0;
+      const epoch = epochOf(group) ?? 0;
       resolve(entry === "refused" ? undefined : { name, epoch, entry });
     };
     const known = group.barriers.request(reader);

@@ -93,6 +93,8 @@ const BARRIER_BUGS = {
   "barrier-reused": "a read shares a barrier that was sent before the read arrived",
   "barrier-unawaited": "a follower serves a read before it has the writes up to its barrier",
   "barrier-own-clock": "a fresh read judges expiry by the follower's clock",
+  "barrier-unconfirmed": "a leader answers a read barrier without proof that it still leads",
+  "lease-unawaited": "a new leader does not wait for the end of its predecessor's read lease",
 } satisfies Descriptions;
 
 /** Bugs in shared batches, counters and the replicated clock. */

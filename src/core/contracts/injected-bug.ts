@@ -70,6 +70,8 @@ export type InjectedBug =
   | "barrier-reused"
   | "barrier-unawaited"
   | "barrier-own-clock"
+  | "barrier-unconfirmed"
+  | "lease-unawaited"
   | "round-split"
   | "version-shared"
   | "blind-overtakes"

@@ -300,6 +300,7 @@ function expectsAnswer(message: DialerMessage): boolean {
     case "level":
     case "pause":
     case "positions":
+    case "resign":
     case "usage":
       return false;
     default:

@@ -15,6 +15,7 @@ import type { Build } from "../contracts/protocol/replica-state.ts";
 import type { Entry } from "../entries/formats/entry.ts";
 import type { Builds } from "../links/builds.ts";
 import type { LinkPool } from "../links/link-pool.ts";
+import type { Link } from "../links/network.ts";
 import type { CatchUpThrottle } from "./resources/catch-up-throttle.ts";
 import type { DiskMonitor } from "./resources/disk-monitor.ts";
 import type { Images } from "./resources/images.ts";
@@ -75,7 +76,7 @@ export interface NodeSettings extends GroupSettings, MemorySettings, LabSettings
   readonly writeQuorum: number;
   /** Whether `writeQuorum` is the default, which follows the number of voters. */
   readonly defaultQuorum: boolean | undefined;
-  /** The level of reads that do not specify one; local by default. */
+  /** The level of reads that do not specify one; see `KvService.readLevel`. */
   readonly readLevel: ReadLevel | undefined;
   /**
    * A node combines forwarded writes into one request to the leader only after writes of the same
@@ -146,8 +147,6 @@ export interface GroupOptions extends GroupSettings, Environment {
   readonly discards?: boolean;
   /** Whether stored data survives a restart. */
   readonly durable: boolean;
-  /** How long it can take to notice that a leader has stopped responding. */
-  readonly leaderWaitMs: number;
   readonly lab: LabSettings;
   readonly hello: HelloMessage;
   readonly builds: Builds;
@@ -169,6 +168,8 @@ export interface GroupOptions extends GroupSettings, Environment {
   readonly disk: DiskMonitor;
   /** Returns the disk status of the node at this address, if that node has reported one. */
   dialerDisk(address: string): DiskStatus | undefined;
+  /** Returns the highest feature level of the node that has opened this link, or 0. */
+  dialerLevel(link: Link): number;
 }
 
 /** The controller's assignment for a group, as known to one worker. */

@@ -321,12 +321,12 @@ export const SETTINGS = {
   }),
   READ_LEVEL: setting(choice("level", ["local", "linearizable"]), {
     field: "readLevel",
-    defaultText: "local; fresh on the Redis port",
-    unset: "local",
+    defaultText: "current; local over HTTP without FAILOVER_TIMEOUT",
+    unset: "current",
     meaning:
-      "The default level of GET /kv/{key} in a group: local (this node's replica) or " +
-      "linearizable (always the latest value). ?level= overrides it. With FAILOVER_TIMEOUT, the " +
-      "level also applies to key listings. The Redis port uses READ_LEVEL only if you set it.",
+      "Replaces a group's current reads, which see every acknowledged write or fail. local " +
+      "reads this node's replica, which works without a leader but may be stale. linearizable " +
+      "reads committed values at the leader, without a lease. ?level= overrides it.",
     roles: GROUP_ROLES,
   }),
   DATA_DIR: setting(DIRECTORY, {

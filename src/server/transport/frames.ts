@@ -247,6 +247,7 @@ const MESSAGES: { readonly [K in Kind]: Codec<MessageOf<K>> } & { readonly retir
     checksum: UINT32,
     bytes: BYTES,
   }),
+  resign: inEpoch("resign", {}),
 };
 
 const KIND_BYTES = new Map(Object.keys(MESSAGES).map((kind, byte) => [kind, byte]));

@@ -73,6 +73,32 @@ export function readOfTheDeposed(stage: Stage): void {
   stage.until("0 answers", stage.ask(0, "read", "k0"));
 }
 
+/** Node 0 renews its lease through node 2, until node 2 votes for node 1. */
+export function readUnderLease(stage: Stage): void {
+  stage.until("the first write is acknowledged", stage.ask(0, "write", "k0"));
+  stage.cut([0], [1]);
+  stage.onceSent("requestVote", 1, 2, () => stage.cut([0], [2]));
+  stage.promote(1);
+  for (let round = 0; round < 200 && !stage.at(1).process?.node.group.voting; round++) {
+    stage.readFresh(0, "unused", undefined);
+    if (stage.leads(1)) break;
+    stage.pass(10);
+  }
+  stage.until("1 leads", () => stage.isFollowed(1, [2]));
+  stage.until("the second write is acknowledged", stage.ask(1, "write", "k0"));
+  stage.until("0 answers", stage.readFresh(0, "k0", stage.valueAt(1, "k0")));
+}
+
+/** Nodes 0 and 1 are cut off together, and node 2 replaces node 0. A client reads at node 1. */
+export function barrierOfTheDeposed(stage: Stage): void {
+  stage.until("the first write is acknowledged", stage.ask(0, "write", "k0"));
+  stage.cut([0, 1], [2, 3, 4]);
+  stage.promote(2);
+  stage.until("2 leads", () => stage.isFollowed(2, [3, 4]));
+  stage.until("the second write is acknowledged", stage.ask(2, "write", "k0"));
+  stage.until("1 answers", stage.readFresh(1, "k0", stage.valueAt(2, "k0")));
+}
+
 /** One follower acknowledges a write. The other has received only a later write. */
 export function overtaken(stage: Stage): void {
   let successor: number | undefined;

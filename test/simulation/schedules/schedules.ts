@@ -121,6 +121,16 @@ export const SCHEDULES = {
     needs: THREE,
     play: elections.readOfTheDeposed,
   },
+  "read-under-lease": {
+    finds: "lease-unawaited",
+    needs: THREE,
+    play: elections.readUnderLease,
+  },
+  "barrier-of-the-deposed": {
+    finds: "barrier-unconfirmed",
+    needs: { nodes: 5, writeQuorum: 2 },
+    play: elections.barrierOfTheDeposed,
+  },
   "comes-and-goes": {
     finds: "stands-unasked",
     needs: { ...THREE, failoverMs: 1_000 },

@@ -17,11 +17,13 @@ import type { CarefulClient } from "../connected/careful-client.ts";
 import type { ConnectedClients } from "../connected/clients.ts";
 import { GroupVictims } from "../faults/group-victims.ts";
 import { Operators } from "../faults/operators.ts";
+import { readFresh } from "../fresh-reads.ts";
 import { groupStageOf } from "../losses/group-stage.ts";
 import { Loss } from "../losses/loss.ts";
 import type { TransactionClients } from "../transactions/clients.ts";
 import type { RequestSpec } from "../transactions/workload.ts";
 import { addressOf, type Member } from "../world/member.ts";
+import { callNode } from "../world/node-call.ts";
 import type { World } from "../world/world.ts";
 import { type Heal, PlayStage } from "./play-stage.ts";
 
@@ -186,6 +188,29 @@ export class Stage extends PlayStage<World, number> {
     const { process } = this.at(slot);
     const site = process && this.world.siteOf(process);
     return new CollectionClients(this.world).ask(site, requestOf(operation));
+  }
+
+  /** Like `ask`, but for a default read. It must find this value, if the node serves it at all. */
+  readFresh(slot: number, key: string, value: string | undefined): () => boolean {
+    let hasEnded = false;
+    callNode(this.world, {
+      slot,
+      latency: 0,
+      perform: (process) => readFresh(process, key),
+      ended: (end) => {
+        hasEnded = true;
+        const read = typeof end === "object" && "answer" in end ? end.answer : undefined;
+        if (read !== undefined && read.entry?.value !== value) {
+          this.world.broken("fresh", `a fresh read at ${read.name} missed the last write`, key);
+        }
+      },
+    });
+    return () => hasEnded;
+  }
+
+  /** The value that this node has for the key. */
+  valueAt(slot: number, key: string): string | undefined {
+    return this.at(slot).process?.node.group.replica.get(key)?.value;
   }
 
   /** For clients with CLIENT TRACKING. Their connections end with the schedule. */

@@ -170,6 +170,7 @@ const byType: { [Type in PeerMessage["type"]]: fc.Arbitrary<PeerMessage & { type
     leaderSlot: fc.option(uint32, { nil: undefined }),
     membership,
   }),
+  resign: fc.record({ type: fc.constant("resign"), ...scope }),
   campaign: fc.record({ type: fc.constant("campaign"), ...scope, successor: uint32 }),
   announce: fc.record({
     type: fc.constant("announce"),

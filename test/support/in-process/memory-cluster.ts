@@ -29,6 +29,7 @@ export interface MemoryClusterOptions {
   readonly replicationTimeoutMs?: number;
   /** By default there is no automatic failover. */
   readonly failoverMs?: number;
+  readonly featureLevelMax?: number;
   readonly linkQueueBytes?: number;
   /** Unlimited by default. */
   readonly tombstoneMaxAgeMs?: number;
@@ -141,6 +142,7 @@ export class MemoryCluster extends VirtualWorld {
       replicationTimeoutMs: options.replicationTimeoutMs ?? 2_000,
       failoverMs: options.failoverMs,
       tombstoneMaxAgeMs: options.tombstoneMaxAgeMs ?? PLAIN_SETTINGS.tombstoneMaxAgeMs,
+      featureLevelMax: options.featureLevelMax,
       linkQueueBytes: options.linkQueueBytes ?? 16 * 1024 * 1024,
       pendingBytes: 64 * 1024 * 1024,
     };

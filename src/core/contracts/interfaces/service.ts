@@ -143,7 +143,8 @@ export interface KvService {
   /** The ID of this node's partitioned cluster or group, once it has joined one. */
   readonly storeId?: string | undefined;
   /**
-   * The default read level. If undefined, the default is `local`, or `linearizable` on a worker.
+   * The default read level. If undefined, reads are current where there is a `readBarrier`,
+   * linearizable on a worker, and otherwise local.
    */
   readonly readLevel?: ReadLevel | undefined;
   /**
@@ -193,17 +194,24 @@ export interface KvService {
    */
   readSource?(keys: readonly string[]): ReadSource | undefined;
   /**
-   * Finds out whether local reads are as fresh as reads at the leader. If that takes a round trip
-   * to the leader, the method returns undefined and passes the result to `reader` later. Workers do
-   * not implement it.
+   * Finds out whether local reads are current. If that takes a round trip, the method returns
+   * undefined and passes the result to `reader` later. Only a member's service that forwards to the
+   * leader implements it, and the next two methods.
    */
   readBarrier?(reader: BarrierReader): Freshness | undefined;
+  /** Whether this node leads, and its local reads are current right now. It allocates nothing. */
+  holdsLease?(): boolean;
+  /**
+   * Resolves when the local replica and its watches show every write that was acknowledged before
+   * this call. It is for reads that can't be forwarded, and fails like a read at the leader.
+   */
+  untilCurrent?(): Promise<void>;
   /** Leader only. Returns the committed entry, after confirming that this node is still leader. */
   readLinearizable(key: string, timing?: Timing): Promise<FoundEntry | undefined>;
   /**
    * Lists the live keys that start with `prefix` and follow `after`, in code point order. Returns a
-   * promise if other nodes must be asked. With `atLeader`, a node that forwards requests gets the
-   * list from its leader.
+   * promise if other nodes must be asked. With `atLeader`, a node that forwards requests gets a
+   * current list from its leader.
    */
   list(options: ListOptions, atLeader?: boolean): ListPage | Promise<ListPage>;
   /**
@@ -427,11 +435,10 @@ export interface RedisCounts {
 }
 
 /**
- * - `fresh`: a local read sees everything that a read at the leader would have seen.
- * - `behind`: this node has a leader but lags behind it, so the read must go to the leader.
- * - `unknown`: this node has waited in vain for a leader, or has one too old for read barriers.
+ * - `fresh`: a local read sees every write that was acknowledged before the read began.
+ * - `behind`: this node lags, or has no confirmed leader, so the read must go to the leader.
  */
-export type Freshness = "fresh" | "behind" | "unknown";
+export type Freshness = "fresh" | "behind";
 
 /**
  * Receives the result of `readBarrier`. The callback should do its read before it returns, and must

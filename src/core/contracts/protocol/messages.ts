@@ -222,6 +222,14 @@ export interface CampaignMessage extends OfEpoch {
 }
 
 /**
+ * Tells the followers that their leader has stepped down, so that its successor need not wait for
+ * its read lease. The message has no answer.
+ */
+export interface ResignMessage extends OfEpoch {
+  readonly type: "resign";
+}
+
+/**
  * Tells a member that the sender has moved to the address in its `hello`. The message has no
  * answer.
  */
@@ -375,7 +383,10 @@ export interface RequestBarrierMessage extends OfEpoch {
   readonly receivedBytes: number;
 }
 
-/** The leader's position at a moment after it received the request with this number. */
+/**
+ * The leader's position at a moment after it received the request with this number. A leader that
+ * supports CURRENT_READS_LEVEL sends it only with proof that it still led after that request.
+ */
 export interface BarrierMessage extends OfEpoch {
   readonly type: "barrier";
   readonly number: number;
@@ -441,6 +452,7 @@ export type DialerMessage =
   | LeadMessage
   | LevelMessage
   | CampaignMessage
+  | ResignMessage
   | AnnounceMessage
   | PositionsMessage
   | RequestVoteMessage

@@ -6,10 +6,14 @@ import { named } from "#base/text/terms.ts";
  * the formats of a level only when all of its nodes support them.
  *
  *   7  the highest level of release 1.0.0-rc.2
- *   8  a hash with field TTLs stays packed; a quorum entry names the decision that it continues
+ *   8  a hash with field TTLs stays packed; a quorum entry names the decision that it continues;
+ *      a leader confirms read barriers and holds a lease
  */
 export const FEATURE_LEVEL_MIN = 7;
 export const FEATURE_LEVEL_MAX = 8;
+
+/** A node that supports this level confirms its read barriers, and waits out a leader's lease. */
+export const CURRENT_READS_LEVEL = 8;
 
 /**
  * Tells apart the releases of one feature level: 0.9 sends no revision, 1.0.0-rc.1 sends 1, and

@@ -88,6 +88,9 @@ export class Acceptor {
           this.#roles.successorNamed(message.successor);
         }
         return;
+      case "resign":
+        this.#state.follower.resigned(link, message.epoch);
+        return;
       case "announce":
         this.#onAnnounce(address, message);
         return;

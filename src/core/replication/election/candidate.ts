@@ -2,7 +2,8 @@
  * Runs an election campaign. The steps appear in this file in order: a pre-vote that changes no
  * state (pre-vote.ts), vote requests once enough members are reachable, the vote count
  * (vote-count.ts), and fetching the entries that the voters have and the candidate lacks
- * (state-merge.ts). The node then becomes leader (leader-role.ts).
+ * (state-merge.ts). Once no other leader can hold a read lease (lease-wait.ts), the node becomes
+ * leader (leader-role.ts).
  *
  * A manual campaign (`kvnode promote`) proceeds even if there is a leader, and fails with a list of
  * the missing members. The last leader, or an empty node that bootstraps the group, retries
@@ -34,6 +35,7 @@ import { isSuspect } from "../rollback/rollback-check.ts";
 import { grantVote } from "../votes.ts";
 import { addressesOf, type Campaign, copyOf, newVoteCount } from "./campaign.ts";
 import type { CandidateHost } from "./hosts.ts";
+import { LeaseWait } from "./lease-wait.ts";
 import { LAST_LEADER_MS, PreVote, type PreVoteEnd, type PreVoteOptions } from "./pre-vote.ts";
 import {
   electionInProgress,
@@ -77,6 +79,7 @@ export class Candidate {
   readonly leaderClock: LeaderClock;
   readonly #options: CandidateOptions;
   readonly #state: CandidateHost;
+  readonly #leaseWait: LeaseWait;
   #manualEndsMs: number;
   #tickedAtMs: number;
   #fetchedAtMs = Number.NEGATIVE_INFINITY;
@@ -110,6 +113,7 @@ export class Candidate {
     this.#manualEndsMs = this.#nowMs + MANUAL_MS_MAX;
     this.#timeouts = electionTimeouts(state.options.failoverMs);
     this.#preVote = new PreVote(options);
+    this.#leaseWait = new LeaseWait(state, () => this.#winIfReady());
     this.#waitsFor = this.manual
       ? tookTooLong()
       : lookingForLeader(campaign.bootstrap?.writeQuorum ?? 1);
@@ -461,6 +465,7 @@ export class Candidate {
       this.#requestVote(other);
     }
     this.#recheckVoters();
+    if (this.#phase === "fetching") this.#leaseWait.voted(voteState);
     this.#count();
   }
 
@@ -522,6 +527,8 @@ export class Candidate {
       }),
     );
     this.#decisiveVotes = votes;
+    const lastEpoch = decision.step === "merge" ? decision.epoch : voteState.led;
+    this.#leaseWait.begin(lastEpoch, votes.values());
     this.#victory = victoryOf(decision, { epoch, slot, contents, votes });
     if (this.manual) {
       this.#waitsFor = tookTooLong();
@@ -534,12 +541,11 @@ export class Candidate {
     this.#fetch(this.#victory);
   }
 
-  /** Requests the next page. After the last page the election is won. */
+  /** Requests the next page. */
   #fetch(victory: Victory): void {
     const { next } = victory.stateMerge;
     if (next === undefined) {
-      this.#phase = "done";
-      this.#options.onOutcome({ step: "lead", ...victory });
+      this.#winIfReady();
       return;
     }
     const peer = this.links.at(next.slot);
@@ -549,6 +555,14 @@ export class Candidate {
     } else {
       this.#restart();
     }
+  }
+
+  #winIfReady(): void {
+    const victory = this.#victory;
+    if (this.#phase !== "fetching" || victory === undefined) return;
+    if (victory.stateMerge.next !== undefined || !this.#leaseWait.isOver) return;
+    this.#phase = "done";
+    this.#options.onOutcome({ step: "lead", ...victory });
   }
 
   #onFetched(slot: number, page: FetchedMessage): void {

@@ -36,6 +36,8 @@ export type FlowMessage =
 
 export class GroupFollower {
   readonly core: Follower;
+  /** The last epoch whose leader has told this node that it has stepped down. */
+  resignedEpoch: number | undefined;
   readonly #group: number;
   #leadership: FollowedLeader | undefined;
   /** The leader's incarnation records, held until this follower is synced. */
@@ -75,6 +77,11 @@ export class GroupFollower {
   unfollow(): void {
     this.#leadership = undefined;
     this.core.unfollow();
+  }
+
+  resigned(link: Link, epoch: number): void {
+    const leadership = this.#leadership;
+    if (leadership?.link === link && leadership.epoch === epoch) this.resignedEpoch = epoch;
   }
 
   /** Returns false and ignores the message if it is not from the current leader. */

@@ -2,6 +2,12 @@
 import type { GroupAssignment, GroupOptions } from "../options.ts";
 import type { GroupFollower } from "./group-follower.ts";
 
+export interface OwnLeadership {
+  readonly epoch: number;
+  readonly lease: { holds(): boolean };
+  confirmLeadership(): Promise<void>;
+}
+
 export interface FollowerHost {
   readonly options: GroupOptions;
   /** The controller's latest assignment; undefined without a controller. */
@@ -9,9 +15,7 @@ export interface FollowerHost {
   /** The follower state. It is replaced when this node steps down or is rolled back. */
   readonly follower: GroupFollower;
   /** Set while this node is the leader. */
-  readonly leader: { readonly epoch: number; confirmLeadership(): Promise<void> } | undefined;
-  readonly roster: { readonly removed: boolean };
-  readonly sightings: { namesLeaderOtherThan(address: string): boolean };
+  readonly leader: OwnLeadership | undefined;
   /** The group clock in ms, as known to this node. */
   readonly clock: { read(): number };
   schedule(): void;

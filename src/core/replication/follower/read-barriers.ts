@@ -1,26 +1,31 @@
 /**
- * Read barriers make a read at a follower as fresh as a read at its leader, in one round trip. The
- * follower asks for the leader's newest sequence number and its group clock, waits until it shows
- * everything up to that number, and then serves the reads by that clock.
+ * Read barriers make a local read current: it sees every write that was acknowledged before it
+ * began. A follower asks for the leader's newest sequence number and its group clock, waits until
+ * it shows everything up to that number, and then serves the reads by that clock. A leader needs
+ * only its lease, or a confirmation by its followers. A node that can't pass a barrier soon is
+ * `behind`, and its reads take the path of a write, which waits for a leader until their deadline.
  *
  * A barrier serves only the reads that arrived before it was sent, because the leader may
  * acknowledge a write right after it has answered. The reads of one turn share a barrier, and
  * several barriers may be in flight.
  */
 
+import { KvError } from "#base/errors.ts";
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
 import type { BarrierReader, Freshness } from "../../contracts/interfaces/service.ts";
 import type { BarrierMessage } from "../../contracts/protocol/messages.ts";
+import { CURRENT_READS_LEVEL } from "../../contracts/protocol/protocol.ts";
 import type { Link } from "../../links/network.ts";
 import { assertRule } from "../assert-rule.ts";
 import { joinLast } from "../bug-effects.ts";
 import type { FollowedLeader } from "./group-follower.ts";
-import type { FollowerHost } from "./host.ts";
-import { LeaderWait } from "./leader-wait.ts";
+import type { FollowerHost, OwnLeadership } from "./host.ts";
 
 /** How long reads wait for this follower before they go to the leader instead. */
 export const BARRIER_WAIT_MS = 100;
-/** How often to check the deadlines of the barriers in flight, or to look for a leader. */
+/** How long they wait if no answer arrives at all, which may only be due to a distant node. */
+export const SILENT_WAIT_MS = 500;
+/** How often to check the deadlines of the barriers in flight. */
 const TIMEOUT_CHECK_MS = 20;
 
 interface Barrier {
@@ -32,9 +37,8 @@ interface Barrier {
 }
 
 export class ReadBarriers {
-  readonly leaderWait: LeaderWait;
   readonly #state: FollowerHost;
-  /** The readers without a barrier: those of this turn, and those that wait for a leader. */
+  /** The readers of this turn, which have no barrier yet. */
   #readers: BarrierReader[] = [];
   /** The barriers in flight, oldest first. */
   readonly #sent: Barrier[] = [];
@@ -52,7 +56,6 @@ export class ReadBarriers {
 
   constructor(state: FollowerHost) {
     this.#state = state;
-    this.leaderWait = new LeaderWait(state);
   }
 
   /** Returns the freshness if it is known now. Otherwise `reader` receives it in a later step. */
@@ -118,33 +121,28 @@ export class ReadBarriers {
     this.#release(Number.NEGATIVE_INFINITY);
   }
 
-  /**
-   * Returns how fresh a read would be right now. Returns undefined if the read needs a barrier, or
-   * must wait for a leader.
-   */
+  /** Returns how fresh a read would be right now, or undefined if it needs a round trip. */
   #knownFreshness(): Freshness | undefined {
     const { leader, follower } = this.#state;
+    if (leader !== undefined) return leader.lease.holds() ? "fresh" : undefined;
     const { leadership, core } = follower;
-    if (leader !== undefined || leadership === undefined) {
-      if (this.leaderWait.holdsReads()) return undefined;
-      return leader !== undefined ? "fresh" : this.leaderWait.missesLeader ? "behind" : "unknown";
-    }
+    if (leadership === undefined) return "behind";
     const overdue = this.#overdue?.leadership === leadership ? this.#overdue.answer : undefined;
     return core.catchingUp || core.view.shownUpTo < (overdue?.sequence ?? 0) ? "behind" : undefined;
   }
 
   readonly #send = (): void => {
-    const { follower, options } = this.#state;
+    const { leader, follower, options } = this.#state;
     const { leadership } = follower;
-    const known = this.#knownFreshness();
-    if (known === undefined && leadership === undefined) {
-      options.requestClock.after(TIMEOUT_CHECK_MS, this.#send);
-      return;
-    }
     const readers = this.#readers;
     this.#readers = [];
-    if (known !== undefined || leadership === undefined) {
-      tell(readers, known ?? "unknown");
+    const known = this.#knownFreshness();
+    if (known === undefined && leader !== undefined) {
+      void this.#confirm(leader, readers);
+      return;
+    }
+    if (known !== undefined || leadership === undefined || !this.#confirmsBarriers(leadership)) {
+      tell(readers, known ?? "behind");
       return;
     }
     const { link, epoch } = leadership;
@@ -155,6 +153,26 @@ export class ReadBarriers {
     link.send({ type: "requestBarrier", group, epoch, number, receivedBytes: link.receivedBytes });
     this.#scheduleTimeoutCheck();
   };
+
+  /** A leader of 1.0.0-rc.2 confirms forwarded reads, but answers barriers without any proof. */
+  #confirmsBarriers({ link }: FollowedLeader): boolean {
+    return this.#state.options.dialerLevel(link) >= CURRENT_READS_LEVEL;
+  }
+
+  /** Serves the reads of a leader without a lease, once its followers have confirmed it. */
+  async #confirm(leader: OwnLeadership, readers: BarrierReader[]): Promise<void> {
+    const end = (freshness: Freshness) => tell(readers.splice(0), freshness);
+    const cancelTimer = this.#state.options.requestClock.after(SILENT_WAIT_MS, () => end("behind"));
+    let isConfirmed = true;
+    try {
+      await leader.confirmLeadership();
+    } catch (error) {
+      if (!(error instanceof KvError)) throw error;
+      isConfirmed = false;
+    }
+    cancelTimer();
+    end(isConfirmed && this.#state.leader === leader ? "fresh" : "behind");
+  }
 
   /** Ends the barriers that are reached or obsolete, and those with a deadline up to `giveUpMs`. */
   #release(giveUpMs: number): void {
@@ -208,10 +226,10 @@ export class ReadBarriers {
     const { receivedBytes } = link;
     clock.after(TIMEOUT_CHECK_MS, () => {
       this.#isCheckScheduled = false;
-      // Time out the barriers, which forwards their reads to the leader, only if the leader is
-      // alive. A silent leader would not answer a forwarded read either, and its link closes soon.
+      // A timeout forwards the reads to the leader. That is less urgent if the leader is silent,
+      // because it would not answer a forwarded read sooner.
       const isAlive = this.#sent[0]?.answer !== undefined || link.receivedBytes > receivedBytes;
-      this.#release(isAlive ? clock.nowMs() : Number.NEGATIVE_INFINITY);
+      this.#release(clock.nowMs() - (isAlive ? 0 : SILENT_WAIT_MS - BARRIER_WAIT_MS));
       this.#scheduleTimeoutCheck();
     });
   }

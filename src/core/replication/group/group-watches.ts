@@ -47,6 +47,16 @@ export class GroupWatches {
     }, timeoutMs);
   }
 
+  /** Like `waitForVersion`, until all that this replica has now is known to be committed. */
+  waitForCommit(timeoutMs: number): Promise<boolean> {
+    const upTo = this.#state.contents.watermark;
+    return this.#waiters.until(() => {
+      // A new leader's state may end below `upTo`.
+      const { commitWatermark, watermark } = this.#state.contents;
+      return commitWatermark >= Math.min(upTo, watermark);
+    }, timeoutMs);
+  }
+
   /** Starts watching committed changes. This works on any member of the group. */
   watch(options: WatchOptions): GroupWatch {
     this.#feed ??= new Feed(this.#feedSource(), this.#state.options.clock.scheduler);

@@ -250,7 +250,6 @@ export class Group implements Participant {
     this.roles.stop();
     this.#loader.stop();
     this.#cache?.stop();
-    this.barriers.leaderWait.stop();
     this.#state.lostWrites.stop();
     this.watches.end();
     this.#countMemory();
@@ -289,7 +288,6 @@ export class Group implements Participant {
     this.roster.tick();
     this.roles.tick();
     this.#contact.check();
-    this.barriers.leaderWait.tick();
     if (this.roster.removed) {
       this.watches.end();
     } else if (this.cutOff) {
@@ -368,7 +366,6 @@ export class Group implements Participant {
     const unfollow = () => {
       if (this.follower.leadership !== leadership) return;
       this.follower.unfollow();
-      this.barriers.leaderWait.linkClosed(lastHeardMs);
       this.roles.leaderLost(lastHeardMs);
     };
     // The entries that arrive with `leave` may be this node's removal, which nobody sends again.

@@ -22,6 +22,7 @@ import type {
   AnswerMessage,
   CompareMessage,
 } from "../../contracts/protocol/messages.ts";
+import { CURRENT_READS_LEVEL } from "../../contracts/protocol/protocol.ts";
 import type { QuorumState } from "../../entries/group/quorum-entry.ts";
 import type { Replica } from "../../entries/replica.ts";
 import { memberIsChanging } from "../membership/refusals.ts";
@@ -31,6 +32,7 @@ import { HolderWaits } from "./holder-waits.ts";
 import { Joining } from "./joining.ts";
 import { Leader, type WantedQuorum } from "./leader.ts";
 import type { GroupLeaderOptions, Leadership } from "./leadership.ts";
+import { Lease } from "./lease.ts";
 import { LevelCheck } from "./level-check.ts";
 import { MemberChanges } from "./member-changes.ts";
 import { PageSender } from "./page-sender.ts";
@@ -54,6 +56,7 @@ export class GroupLeader {
   readonly engine: Engine;
   readonly memberChanges: MemberChanges;
   readonly holderWaits: HolderWaits;
+  readonly lease: Lease;
   readonly #options: GroupLeaderOptions;
   readonly #leader: Leader<Waiter>;
   readonly #proposer: LeaderProposer;
@@ -88,7 +91,8 @@ export class GroupLeader {
     this.#joining = new Joining({ ...parts, sender, pages }, level, onRemoved);
     this.memberChanges = new MemberChanges({ ...parts, sender }, this.#joining);
     this.holderWaits = new HolderWaits(parts, () => this.confirmLeadership());
-    this.#barriers = new BarrierAnswers({ ...parts, sender });
+    this.lease = new Lease({ ...parts, sender });
+    this.#barriers = new BarrierAnswers({ ...parts, sender }, this);
   }
 
   /**
@@ -328,6 +332,10 @@ export class GroupLeader {
     this.#proposer.end(why);
     this.holderWaits.end(handingOver);
     this.#sender.stop();
+    const { group, links } = this.#options;
+    if (why === "stops" || this.#leader.assigned) return;
+    if (links.builds.level.current < CURRENT_READS_LEVEL) return;
+    for (const peer of links.peers) peer.send({ type: "resign", group, epoch: this.epoch });
   }
 
   // Messages from followers.
@@ -419,6 +427,7 @@ export class GroupLeader {
       // memory.
       this.#pages.bulk.end(index);
     }
+    this.lease.acknowledged();
     this.#proposer.reads.confirm();
     this.memberChanges.progressed();
   }
@@ -434,6 +443,7 @@ export class GroupLeader {
   /** Sends this turn's messages to the followers and returns the changes to store. */
   takeChange(): Pick<GroupChange, "entries" | "forgotten"> | undefined {
     if (this.#sender.heartbeatWanted) {
+      this.lease.sending(this.#sender.lastRound + 1);
       this.#sender.sendHeartbeat();
       this.#proposer.reads.confirm();
     }

@@ -305,9 +305,8 @@ export class Leader<Waiter> {
   changeQuorum(change: WantedQuorum & { readonly nowMs: number }): Entry {
     const { target, force, nowMs, temporary = false, ...terms } = change;
     const step = { nowMs, decides: !temporary };
-    const members = this.#followers.filter(({ learner }) => !learner).length;
     invariant(
-      target >= 0 && target <= members,
+      target >= 0 && target <= this.#voterCount,
       "the quorum does not exceed the number of followers",
     );
     if (force || INJECTED_BUG === "quorum-early") {
@@ -498,8 +497,27 @@ export class Leader<Waiter> {
     if (canChange && INJECTED_BUG !== "read-by-min") {
       return writes + 1;
     }
-    const members = this.#followers.filter(({ learner }) => !learner).length;
-    return Math.min(writes + 1, members + 1 - elections);
+    return Math.min(writes + 1, this.#voterCount + 1 - elections);
+  }
+
+  /** Whether no other leader can commit a write without this node, so that reads need no proof. */
+  get confirmsAlone(): boolean {
+    return this.#outgoing === undefined && this.confirmationsNeeded === 1;
+  }
+
+  /** Whether this leader and this one follower are enough to confirm a read. */
+  confirmsWith(follower: number): boolean {
+    const isEnough = this.#outgoing === undefined && this.confirmationsNeeded <= 2;
+    return isEnough && this.#progress(follower).isPresent;
+  }
+
+  /** The number of followers that vote. It allocates nothing, because each GET asks for it. */
+  get #voterCount(): number {
+    let count = 0;
+    for (let index = 0; index < this.#followers.length; index++) {
+      if (!this.#progress(index).learner) count += 1;
+    }
+    return count;
   }
 
   #lowest(held: "watermark" | "storedCommit"): number {

@@ -43,11 +43,6 @@ export class Sightings {
     return [...this.#holders][0];
   }
 
-  /** Whether a connected node reports a leader at another address than this one. */
-  namesLeaderOtherThan(address: string): boolean {
-    return this.replies.values().some(({ leader }) => leader !== "" && leader !== address);
-  }
-
   /** Adds an address to the nodes that are worth asking. Returns true if it was added. */
   follow(address: string): boolean {
     const isNew = !this.#leads.has(address) && this.#leads.size < 2 * MEMBERS_MAX;

@@ -138,6 +138,11 @@ export class InboundLinks {
     return [...this.#inbound].findLast(({ hello }) => hello?.address === address)?.disk;
   }
 
+  /** Returns the highest feature level of this link's peer, or 0 if the link is closed. */
+  levelOf(link: Link): number {
+    return this.#inbound.values().find((each) => each.link === link)?.hello?.featureLevelMax ?? 0;
+  }
+
   /** Whether part of a large message has arrived on any link since the last tick. */
   get isBusy(): boolean {
     return this.#inbound.values().some(({ hasTransferred }) => hasTransferred);

@@ -21,6 +21,7 @@ import { type LeaderCall, RoutedRequest } from "../routed-request.ts";
 import { Router } from "../router.ts";
 import { type Ranges, Service } from "../service.ts";
 import { groupAdmin } from "./admin.ts";
+import { confirmLeader, currentReads } from "./current-reads.ts";
 import { GroupTopology, ONLY } from "./topology.ts";
 
 /** The service that never forwards. Unless this node leads, it refuses writes with `not_leader`. */
@@ -40,6 +41,7 @@ export function createForwardingService(
   node.events.on("groupChanged", () => router.wake(ONLY));
   node.events.on("followed", () => router.wake(ONLY));
   const here = createGroupService(node);
+  const service = new Service(node, topology, router);
   const routed = <R, A>(call: LeaderCall<R, A>, request: R) =>
     new RoutedRequest(router, ONLY, call, request).start();
   const list: LeaderCall<ListOptions, ListPage> = {
@@ -51,9 +53,9 @@ export function createForwardingService(
     here,
     list: (page, atLeader) =>
       atLeader || here.readLevel === "linearizable"
-        ? routed(list, page)
+        ? confirmLeader(service).then(() => routed(list, page))
         : listHere(here, page, () => routed(list, page)),
-    readBarrier: (reader) => node.group.barriers.request(reader),
+    ...currentReads(node, topology, service),
     async configure(change, options = {}) {
       const local = () => here.configure(change, options);
       // A leader fails immediately instead of retrying, because no other node could succeed.
@@ -69,7 +71,7 @@ export function createForwardingService(
     },
   } satisfies Partial<KvService>;
   const shared = { ...groupRanges(node, topology), ...groupAdmin(node, topology) };
-  return Object.assign(new Service(node, topology, router), { ...shared, ...forwarding });
+  return Object.assign(service, { ...shared, ...forwarding });
 }
 
 /**

@@ -201,7 +201,7 @@ export const ELECTIONS: readonly Script[] = [
         "C counts as a follower again, although only D and E have noted that its vote is void.",
       ],
       ["A client writes at A.", "write 1 A x; pass 50"],
-      ["F gets B's request, and votes.", "release B-F-requestVote; pass 200"],
+      ["F gets B's request, and votes.", "release B-F-requestVote; pass 450"],
     ],
   },
   {
@@ -218,7 +218,7 @@ export const ELECTIONS: readonly Script[] = [
       ["C, D and E confirm a write.", "write 1 A x; pass 50"],
       [
         "F gets B's request, and votes.",
-        "release B-F-requestVote; pass 200",
+        "release B-F-requestVote; pass 450",
         "B still counts the vote that C cast before it lost its data.",
       ],
     ],

@@ -12,9 +12,10 @@ import { CHUNKED_ABOVE } from "#core/entries/formats/chunks.ts";
 import { toJson } from "#core/entries/formats/value.ts";
 import { formatVersion } from "#core/entries/formats/version.ts";
 import type { StatusExtra } from "../admin/status.ts";
+import { LOCAL_IN_QUERY, readByDefault } from "../kv/current-reads.ts";
 import { writeItem } from "../kv/transactions.ts";
 import { answerLike, KEY_IN_PATH } from "../openapi/openapi.ts";
-import { type HttpParts, keysFor } from "../parts.ts";
+import type { HttpParts } from "../parts.ts";
 import { keyOfPath } from "../request/path.ts";
 import { jsonOf, jsonText, keyField, quote } from "../response/answers.ts";
 import { plainValueField } from "../response/transaction-text.ts";
@@ -25,7 +26,7 @@ import {
   type ErrorForm,
   ITEM,
   isQuorumFailure,
-  LOCAL_READ,
+  KEY_READ,
   readItem,
   WRITE_WITH_500,
   withMessageAsError,
@@ -49,7 +50,7 @@ export function setGet(parts: HttpParts) {
 
   async function get(request: Request): Promise<Response> {
     const key = keyOfPath(request.url, "/get/");
-    const entry = await keysFor(request, parts).service.readLocal(key);
+    const entry = await readByDefault(request, parts, key);
     parts.metrics.lookedUp(entry);
     if (entry?.value === undefined) return jsonOf(noSuchKey(key), 404);
     return jsonText(
@@ -87,9 +88,9 @@ const SET_DOC: CompatDoc = {
 };
 
 const GET_DOC: CompatDoc = {
-  summary: "Read a local value with /get",
-  ...LOCAL_READ,
-  parameters: [KEY_IN_PATH],
+  summary: "Read a value with /get",
+  ...KEY_READ,
+  parameters: [KEY_IN_PATH, LOCAL_IN_QUERY],
   answer: answerLike("The value.", {
     success: true,
     found: true,

@@ -54,9 +54,15 @@ export const WRITE_WITH_500 = {
   },
 };
 
-export const LOCAL_READ = {
+export const KEY_READ = {
   description: "A collection has `type` and `size` instead of `value`.",
-  failures: { invalid_request: "Invalid request.", recovering: "The node has no data yet." },
+  failures: {
+    invalid_request: "Invalid request.",
+    recovering: "The node has no data yet, or no leader.",
+    not_enough_replicas: "Too few followers can confirm the read.",
+    quorum_timeout: "The read was not confirmed in time.",
+    forward_lost: "The leader did not respond.",
+  },
 };
 
 export interface CompatDoc extends Omit<RouteDoc, "tag"> {

@@ -5,9 +5,10 @@
 
 import { checkKey } from "#core/contracts/requests/keys.ts";
 import { text } from "#core/contracts/schema.ts";
+import { LOCAL_IN_QUERY, readByDefault } from "../kv/current-reads.ts";
 import { writeItem } from "../kv/transactions.ts";
 import { answerLike, inQuery } from "../openapi/openapi.ts";
-import { type HttpParts, keysFor } from "../parts.ts";
+import type { HttpParts } from "../parts.ts";
 import { queryOf } from "../request/query.ts";
 import { errorFields, jsonOf, jsonText, quote } from "../response/answers.ts";
 import { plainValueField } from "../response/transaction-text.ts";
@@ -19,7 +20,7 @@ import {
   ITEM,
   ITEM_IN_QUERY,
   isQuorumFailure,
-  LOCAL_READ,
+  KEY_READ,
   readItemOrQuery,
   required,
   WRITE_FAILURES,
@@ -40,7 +41,7 @@ export function writeRead(parts: HttpParts) {
 
   async function read(request: Request): Promise<Response> {
     const key = checkKey(required(queryOf(request.url, ["key"]), "key", "the query"));
-    const entry = await keysFor(request, parts).service.readLocal(key);
+    const entry = await readByDefault(request, parts, key);
     parts.metrics.lookedUp(entry);
     if (entry?.value === undefined) return jsonOf(noSuchKey(key), 404);
     return jsonText(
@@ -86,9 +87,9 @@ const WRITE_DOC: CompatDoc = {
 };
 
 const READ_DOC: CompatDoc = {
-  summary: "Read a local value with /read",
-  ...LOCAL_READ,
-  parameters: [{ ...inQuery("key", text("greeting", "The key.")), required: true }],
+  summary: "Read a value with /read",
+  ...KEY_READ,
+  parameters: [{ ...inQuery("key", text("greeting", "The key.")), required: true }, LOCAL_IN_QUERY],
   answer: answerLike("The value.", {
     key: "greeting",
     value: "hello",

@@ -4,6 +4,7 @@ import { KvError } from "#base/errors.ts";
 import type { FoundEntry, KeyService } from "#core/contracts/interfaces/service.ts";
 import { GROUP_PARTS } from "#core/contracts/requests/operations.ts";
 import type { Timing } from "#core/contracts/requests/timing.ts";
+import { failAsRead } from "#core/contracts/requests/transaction.ts";
 import { type PageRead, pageAt, parseCursor } from "#core/engine/operations/collection-page.ts";
 import { bytesFromJson } from "#core/entries/collections/member-json.ts";
 import { storedKey } from "#core/entries/keys/databases.ts";
@@ -100,11 +101,4 @@ async function readAtLeader(service: KeyService, asked: PageRead, timing: Timing
   const { value, type, ttlMs, version } = found;
   const entry = { key, value, type, ttlMs, ...version, ...(node !== undefined && { node }) };
   return { entry, page: members?.value };
-}
-
-/** Rethrows the error of a read-only transaction. An indeterminate one is reworded for a read. */
-export function failAsRead(error: unknown): never {
-  if (!(error instanceof KvError) || error.outcome !== "indeterminate") throw error;
-  const message = "The leader did not respond; retry the read.";
-  throw error.with({ message, outcome: undefined, details: {} });
 }

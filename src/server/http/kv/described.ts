@@ -4,11 +4,11 @@ import { KvError } from "#base/errors.ts";
 import type { FoundEntry, KeyService } from "#core/contracts/interfaces/service.ts";
 import type { Inspect, OperationResult } from "#core/contracts/requests/operations.ts";
 import type { Timing } from "#core/contracts/requests/timing.ts";
+import { failAsRead } from "#core/contracts/requests/transaction.ts";
 import { inspectAt } from "#core/engine/operations/inspect.ts";
 import { isCollection } from "#core/entries/formats/value.ts";
 import { storedKey } from "#core/entries/keys/databases.ts";
 import { databaseIn } from "../request/query.ts";
-import { failAsRead } from "./collection-page.ts";
 import { isRaw } from "./raw.ts";
 
 interface Described {

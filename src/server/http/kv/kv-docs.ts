@@ -182,13 +182,22 @@ export const PUT_DOC: RouteDoc = {
   errors: [...WRITE_ERRORS, ...SIZE_ERRORS, ...PRECONDITION_ERRORS],
 };
 
+/** How a read fails if it needs a leader. */
+export const LEADER_READ_ERRORS = [
+  ...UNAVAILABLE,
+  "quorum_timeout",
+  "leader_changed",
+  "leader_unreachable",
+  "forward_lost",
+] as const;
+
 const READ_PARAMETERS = {
   level: choice(
     ["local", "linearizable"],
-    "The consistency level. The default is local (see READ_LEVEL), or linearizable in a " +
-      "partitioned cluster.",
+    "The consistency level. Without it and READ_LEVEL, a read is current in a group with " +
+      "FAILOVER_TIMEOUT, local in any other group, and linearizable in a partitioned cluster.",
   ),
-  atleast: text("1.1", "A version returned by a write. A local read waits until this node has it."),
+  atleast: text("1.1", "A version returned by a write. The read waits until this node has it."),
   wait: text(
     "30s",
     "How long to wait for a committed version other than the one in `If-None-Match`, or " +
@@ -207,7 +216,8 @@ export const GET_DOC: RouteDoc = {
   tag: "keys",
   summary: "Read a value",
   description:
-    "A `local` read returns this node's current value, which may be stale on a follower. A " +
+    "A current read sees every write that was acknowledged before it began, or fails. A " +
+    "`local` read returns this node's own value, which may be stale. A " +
     "`linearizable` read returns the committed value, confirmed by the group after the " +
     "request arrived. A follower forwards it to the leader, and a worker to the key's " +
     "primary. For a collection it returns `type`, `size` and a page of `members`.",
@@ -231,17 +241,7 @@ export const GET_DOC: RouteDoc = {
     schema: READ,
   },
   answers: { 304: { description: "The client's version is still current.", headers: ETAG } },
-  errors: [
-    "invalid_request",
-    "not_found",
-    "condition_failed",
-    "wrong_type",
-    ...UNAVAILABLE,
-    "quorum_timeout",
-    "leader_changed",
-    "leader_unreachable",
-    "forward_lost",
-  ],
+  errors: ["invalid_request", "not_found", "condition_failed", "wrong_type", ...LEADER_READ_ERRORS],
 };
 
 export const DELETE_DOC: RouteDoc = {

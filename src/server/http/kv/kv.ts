@@ -8,7 +8,6 @@ import { CHUNKED_ABOVE } from "#core/entries/formats/chunks.ts";
 import { isCollection } from "#core/entries/formats/value.ts";
 import { formatVersion } from "#core/entries/formats/version.ts";
 import { type HttpParts, keysFor } from "../parts.ts";
-import { invalidField } from "../request/body.ts";
 import { type Fetch, failWithoutKey, isKeyUrl, keyOfPath } from "../request/path.ts";
 import { acceptsVersion, namesTag } from "../request/preconditions.ts";
 import { databaseIn, type Query, strictQuery } from "../request/query.ts";
@@ -26,6 +25,7 @@ import { ttlField, valueField } from "../response/transaction-text.ts";
 import { rawRoute } from "../route.ts";
 import { blockingRead, isBlocking } from "../watch/blocking-read.ts";
 import { PAGE_PARAMETERS, type Paged, readMembers } from "./collection-page.ts";
+import { afterBarrier, defaultLevelOf, levelOf, untilReadable } from "./current-reads.ts";
 import { describe, withoutBody } from "./described.ts";
 import { DELETE_DOC, GET_DOC, PUT_DOC } from "./kv-docs.ts";
 import { createLeaderRead } from "./leader-read.ts";
@@ -49,11 +49,8 @@ type KeyHandlers = Readonly<Record<"GET" | "PUT" | "DELETE", Fetch>>;
 export function keyHandlers(parts: HttpParts): KeyHandlers {
   const { service } = parts;
   const { put, remove } = createKeyWrites(parts);
-  const ownNodeField = nodeField(service.nodeId);
-  const { answerFound, relayIfFollower } = createReadAnswers(parts);
-  const { partitioned, readLevel } = service;
-  const levelByDefault = readLevel ?? (partitioned === undefined ? "local" : "linearizable");
-  const keysOf = (request: Request) => keysFor(request, parts, databaseIn(request.url));
+  const { getAt, getBlocking, reserveFor } = createReads(parts);
+  const levelByDefault = defaultLevelOf(service);
 
   function get(request: Request): Response | Promise<Response> {
     const { url } = request;
@@ -61,8 +58,32 @@ export function keyHandlers(parts: HttpParts): KeyHandlers {
     const query = url.includes("?") ? strictQuery(url, READ_PARAMETERS) : undefined;
     if (query !== undefined && isBlocking(query)) return getBlocking(request, key, query);
     const level = query === undefined ? levelByDefault : levelOf(query, levelByDefault);
-    const mayNeedNoValue = request.method === "HEAD" || request.headers.has("if-none-match");
-    return mayNeedNoValue ? getDescribed(request, key, level) : getWhole(request, key, level);
+    if (level !== "current") return getAt(request, key, level);
+    return service.holdsLease?.() ? getAt(request, key, "local") : getCurrent(request, key);
+  }
+
+  async function getCurrent(request: Request, key: string): Promise<Response> {
+    if (!mayNeedNoValue(request)) await reserveFor(request, key);
+    return afterBarrier(request, parts, (isFresh) =>
+      getAt(request, key, isFresh ? "local" : "linearizable"),
+    );
+  }
+
+  return { GET: get, PUT: put, DELETE: remove };
+}
+
+/** The ways to read a key, once the request's level is known. */
+function createReads(parts: HttpParts) {
+  const { service } = parts;
+  const { partitioned } = service;
+  const ownNodeField = nodeField(service.nodeId);
+  const { answerFound, relayIfFollower } = createReadAnswers(parts);
+  const keysOf = (request: Request) => keysFor(request, parts, databaseIn(request.url));
+
+  function getAt(request: Request, key: string, level: ReadLevel): Response | Promise<Response> {
+    return mayNeedNoValue(request)
+      ? getDescribed(request, key, level)
+      : getWhole(request, key, level);
   }
 
   function getWhole(request: Request, key: string, level: ReadLevel) {
@@ -95,21 +116,24 @@ export function keyHandlers(parts: HttpParts): KeyHandlers {
     const timing = parts.slow.timingOf(request);
     let entry: FoundEntry | undefined;
     try {
-      const keys = keysOf(request).service;
-      // Reserve memory first: one confirmation of leadership releases all waiting reads at once,
-      // and each then copies its value.
-      const bytes = expectedBytes(keys, key);
-      if (bytes > SMALL_RESPONSE_BYTES) await parts.responses.reserve(request, bytes);
-      entry = await keys.readLinearizable(key, timing);
+      await reserveFor(request, key);
+      entry = await keysOf(request).service.readLinearizable(key, timing);
     } catch (error) {
       return relayIfFollower(request, key, error);
     }
     return answerFound(request, key, entry, servedBy(entry?.node));
   }
 
-  /** A local read that first waits for a version or a change. */
+  /** One confirmation releases all waiting reads at once, and each then copies its value. */
+  function reserveFor(request: Request, key: string): Promise<void> | undefined {
+    const bytes = expectedBytes(keysOf(request).service, key);
+    return bytes > SMALL_RESPONSE_BYTES ? parts.responses.reserve(request, bytes) : undefined;
+  }
+
+  /** A read of the local replica that first waits for a version or a change. */
   async function getBlocking(request: Request, key: string, query: Query): Promise<Response> {
-    const entry = await blockingRead(request, keysOf(request), { key, query });
+    const catchUp = () => untilReadable(request, parts);
+    const entry = await blockingRead(request, keysOf(request), { key, query, catchUp });
     const fields = entry?.node === undefined ? servedLocally() : nodeField(entry.node);
     return answerFound(request, key, entry, fields);
   }
@@ -125,7 +149,7 @@ export function keyHandlers(parts: HttpParts): KeyHandlers {
     return warning === undefined ? ownNodeField : `${ownNodeField},"warning":${quote(warning)}`;
   }
 
-  return { GET: get, PUT: put, DELETE: remove };
+  return { getAt, getBlocking, reserveFor };
 }
 
 export function kv(calls: KeyHandlers) {
@@ -164,6 +188,10 @@ export function keysFirst(calls: KeyHandlers, logger: Logger, app: Fetch): Fetch
   };
 }
 
+function mayNeedNoValue(request: Request): boolean {
+  return request.method === "HEAD" || request.headers.has("if-none-match");
+}
+
 /** The size of the value in the local replica, or 0 if it is unknown. */
 function expectedBytes(service: KeyService, key: string): number {
   try {
@@ -174,12 +202,6 @@ function expectedBytes(service: KeyService, key: string): number {
     if (error instanceof KvError) return 0;
     throw error;
   }
-}
-
-function levelOf(query: Query, byDefault: ReadLevel): ReadLevel {
-  const level = query.get("level") ?? byDefault;
-  if (level === "local" || level === "linearizable") return level;
-  throw invalidField("level", "The level is unknown; use local or linearizable.");
 }
 
 /** Turns the entry that `GET /kv/{key}` has found into its response. */

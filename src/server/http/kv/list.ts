@@ -42,6 +42,8 @@ import {
 import { jsonOf, jsonText, keyField, quote } from "../response/answers.ts";
 import { ttlField, valueField } from "../response/transaction-text.ts";
 import { route } from "../route.ts";
+import { checkLevel, LOCAL_IN_QUERY, listingFor, untilReadable } from "./current-reads.ts";
+import { LEADER_READ_ERRORS } from "./kv-docs.ts";
 import { LIST_DOC, USAGE_DOC } from "./prefix-docs.ts";
 import { answerWithProgress } from "./progress.ts";
 
@@ -55,6 +57,7 @@ export function listKeys(parts: HttpParts) {
   const replyBytes = memorySharesOf(parts).replies;
   return route("GET /kv", LIST_DOC, async (request, query) => {
     const { service } = rangesFor(request, parts);
+    checkLevel(query);
     const isBase64 = usesBase64(query);
     const bound = (name: "prefix" | "after") =>
       isBase64 ? boundOf(query, name) : fromKeyCursor(query.get(name) ?? "");
@@ -71,9 +74,10 @@ export function listKeys(parts: HttpParts) {
     const isShort = options.limit <= DEFAULT_LIMIT && !match && !type;
     const slice = (isShort ? parts.scheduler : parts.scheduler.pacer).slice(clientGone(request));
     if (!isShort) await slice.next();
+    const listing = await listingFor(request, parts, service);
     const page = await (match || type
-      ? search(service, options, { pattern: match || "*", type }, slice)
-      : listPastEmptyPages(service, options, slice));
+      ? search(listing, options, { pattern: match || "*", type }, slice)
+      : listPastEmptyPages(listing, options, slice));
     // A response stays in memory until its client has read it, so concurrent ones share a budget.
     const share = replyBytes / (2 * (parts.connections?.underWay() || 1));
     const textMax = Math.min(PAGE_TEXT.max, Math.max(PAGE_TEXT.min, share));
@@ -89,7 +93,9 @@ export function usage(parts: HttpParts) {
       limit: readLimit(query),
       signal: clientGone(request),
     };
+    checkLevel(query);
     parts.connections?.disableTimeout(request);
+    await untilReadable(request, parts);
     const { service } = rangesFor(request, parts);
     const reports = { field: "keys", logger: parts.logger };
     return answerWithProgress(request, reports, async (onProgress) => {
@@ -204,7 +210,9 @@ export const FIRST_KEY = { prefix: "", after: null, limit: 1, values: false };
 
 export function databases(parts: HttpParts) {
   const { service } = parts;
-  return route("GET /databases", DATABASES_DOC, async (request) => {
+  return route("GET /databases", DATABASES_DOC, async (request, query) => {
+    checkLevel(query);
+    await untilReadable(request, parts);
     const token = parts.access && tokenOf(request);
     const scoped = token ? scopeService(service, token) : service;
     const inUse = await databasesInUse(scoped, parts.scheduler.pacer.slice(clientGone(request)));
@@ -233,9 +241,10 @@ const DATABASES_DOC: RouteDoc = {
   description:
     "A member of a group looks at its own replica, and a worker at all partitions. A token " +
     "with a prefix sees only its own keys.",
+  parameters: [LOCAL_IN_QUERY],
   answer: {
     description: "The databases in order. Workers, and tokens with a prefix, get no `keys`.",
     schema: object({ databases: list(object({ db: whole(1), keys: optional(whole(12)) })) }),
   },
-  errors: ["recovering", "overloaded", "storage_failed"],
+  errors: LEADER_READ_ERRORS,
 };

@@ -22,7 +22,14 @@ import {
   type ParameterDoc,
   type RouteDoc,
 } from "../openapi/openapi.ts";
-import { KEY_FIELDS, STORED_OR_COLLECTION, VERSION, WRITE_ERRORS } from "./kv-docs.ts";
+import { LOCAL_IN_QUERY } from "./current-reads.ts";
+import {
+  KEY_FIELDS,
+  LEADER_READ_ERRORS,
+  STORED_OR_COLLECTION,
+  VERSION,
+  WRITE_ERRORS,
+} from "./kv-docs.ts";
 import { describeProgress } from "./progress.ts";
 
 const PREFIX_IN_QUERY = inQuery("prefix", text("user:", "Only keys with this prefix."));
@@ -34,7 +41,6 @@ function delimiter(effect: string): ParameterDoc {
 }
 
 const KEY_OR_NULL = orNull(text(null));
-const READ_ERRORS = ["recovering", "overloaded", "storage_failed"] as const;
 
 const LISTED = object({
   ...KEY_FIELDS,
@@ -58,6 +64,7 @@ export const LIST_DOC: RouteDoc = {
     inQuery("values", flag(true, "With false, each key has `bytes` instead of its value.")),
     inQuery("match", text("user:*", "Only keys that match this Redis glob pattern.")),
     inQuery("type", choice(KEY_TYPES, "Only keys of this type. `string` is any plain value.")),
+    LOCAL_IN_QUERY,
   ],
   repeatable: "delimiter",
   answer: {
@@ -69,7 +76,7 @@ export const LIST_DOC: RouteDoc = {
       next: KEY_OR_NULL,
     }),
   },
-  errors: READ_ERRORS,
+  errors: LEADER_READ_ERRORS,
 };
 
 const SUMS = {
@@ -97,6 +104,7 @@ export const USAGE_DOC: RouteDoc = {
     ...KEY_OPTIONS,
     delimiter("The default is `/`. An empty one returns only the totals."),
     limitInQuery("The maximum number of common prefixes to return."),
+    LOCAL_IN_QUERY,
   ],
   repeatable: "delimiter",
   answer: {
@@ -106,7 +114,7 @@ export const USAGE_DOC: RouteDoc = {
       truncated: flag(false, "Whether there are more common prefixes than `limit`."),
     }) satisfies Schema<Usage>,
   },
-  errors: READ_ERRORS,
+  errors: LEADER_READ_ERRORS,
 };
 
 const PROGRESS =

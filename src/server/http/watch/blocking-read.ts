@@ -1,6 +1,6 @@
 /**
- * Blocking local reads. `?atleast=1.42` waits until this node has that version. `?wait=30s` waits
- * until a version that the client does not have is committed.
+ * Blocking reads of the local replica. `?atleast=1.42` waits until this node has that version.
+ * `?wait=30s` waits until a version that the client does not have is committed.
  */
 
 import { printableKey } from "#base/encoding/binary-keys.ts";
@@ -19,11 +19,18 @@ export function isBlocking(query: Query): boolean {
   return query.has("wait") || query.has("atleast");
 }
 
+interface BlockingRead {
+  readonly key: string;
+  readonly query: Query;
+  /** Waits until the replica is as current as the request's level demands. */
+  catchUp(): Promise<void>;
+}
+
 /** Returns the key's entry when the wait ends. */
 export async function blockingRead(
   request: Request,
   parts: KeyParts,
-  { key, query }: { readonly key: string; readonly query: Query },
+  { key, query, catchUp }: BlockingRead,
 ): Promise<FoundEntry | undefined> {
   const { service } = parts;
   const atLeast = query.get("atleast");
@@ -31,12 +38,13 @@ export async function blockingRead(
   if (query.get("level") === "linearizable") {
     throw invalidField(
       "level",
-      "Blocking reads are always local; remove level, or remove wait and atleast.",
+      "Blocking reads can't be linearizable; remove level, or remove wait and atleast.",
     );
   }
   if (atLeast !== undefined) await service.waitForVersion(key, readVersion(atLeast));
-  if (wait === undefined) return service.readLocal(key);
-  return readChanged(request, parts, key, readWait(wait));
+  const waitMs = wait === undefined ? undefined : readWait(wait);
+  await catchUp();
+  return waitMs === undefined ? service.readLocal(key) : readChanged(request, parts, key, waitMs);
 }
 
 function readVersion(text: string): Version {

@@ -1,11 +1,11 @@
 /**
  * Decides whether a connection's reads may use the local replica.
  *
- * By default, reads are *fresh*: a follower first waits for a read barrier from the leader. One
+ * By default, reads are current: they first pass a read barrier, or else go to the leader. One
  * barrier covers all commands that the connection had received when the barrier was requested.
  *
- * No barrier is used with READONLY or READ_LEVEL=local, or when no leader answers. A read is then
- * only guaranteed to reflect what the connection itself has written or watched.
+ * No barrier is used with READONLY or READ_LEVEL=local. A read is then only guaranteed to reflect
+ * what the connection itself has written or watched.
  */
 
 import type { Freshness, KvService } from "#core/contracts/interfaces/service.ts";
@@ -29,7 +29,7 @@ export class FreshReads {
   readonly #readsLocally: boolean;
   readonly #usesBarriers: boolean;
   /** The result of the last barrier, and the end of the input that it covers. */
-  #freshness: Freshness = "unknown";
+  #freshness: Freshness = "fresh";
   #coveredBytes = 0;
   #resume = () => {};
   /**
@@ -50,6 +50,8 @@ export class FreshReads {
     this.#input = input;
     this.#readsLocally = partitioned === undefined && readLevel !== "linearizable";
     this.#usesBarriers = service.readBarrier !== undefined && readLevel === undefined;
+    // No barrier will change this, so even a key count first asks the leader.
+    if (readLevel === "linearizable") this.#freshness = "behind";
   }
 
   /**
@@ -58,8 +60,8 @@ export class FreshReads {
    */
   waits(resume: () => void): boolean {
     if (!this.needsBarrier) return false;
-    this.#coveredBytes = this.#input.receivedBytes;
     const freshness = this.service.readBarrier?.(this.#passed);
+    this.#coveredBytes = this.#input.receivedBytes;
     if (freshness === undefined) this.#resume = resume;
     else this.#record(freshness);
     return freshness === undefined;
@@ -71,7 +73,7 @@ export class FreshReads {
     return this.#input.parsedBytes > this.#coveredBytes;
   }
 
-  /** Whether the last barrier found this node too far behind its leader. */
+  /** Whether the last barrier has failed, so that only the leader can serve a current read. */
   get isBehind(): boolean {
     return this.#freshness === "behind" && !this.mayBeStale;
   }

@@ -48,7 +48,7 @@ export function addGet(program: Command): void {
       new Option(
         "--level <level>",
         "local: this node's replica, which may be stale; linearizable: the latest committed " +
-          "value",
+          "value (default: current with FAILOVER_TIMEOUT, otherwise local)",
       ).choices(["local", "linearizable"]),
     )
     .option("--raw", "print a string without quotes, and raw bytes unencoded")

@@ -265,7 +265,7 @@ describe("a member that an earlier group has left behind", () => {
 });
 
 describe("a starting member", () => {
-  test("learns of its removal before its fresh reads would fall back", async () => {
+  test("learns of its removal at once", async () => {
     const world = await startDurable(3);
     const member = world.group.follower(1);
     world.stop(member);
@@ -276,9 +276,9 @@ describe("a starting member", () => {
   });
 
   test.each([
-    ["go to the leader that another node names", 1, "behind"],
-    ["fall back if no node names a leader", 2, "unknown"],
-  ])("lets its fresh reads %s", async (_, stopped, expected) => {
+    ["another node names a leader", 1],
+    ["no node names a leader", 2],
+  ])("serves no default read from its own data if %s", async (_, stopped) => {
     const world = await startDurable(3, { failoverMs: undefined });
     const { group } = world;
     const member = group.follower(1);
@@ -287,7 +287,7 @@ describe("a starting member", () => {
     member.create({}, () => () => ({ message() {}, closed() {} }));
     world.run(member);
     await group.clock.advance(5_000);
-    expect<string | undefined>(member.node.group.barriers.request(() => {})).toBe(expected);
+    expect(member.node.group.barriers.request(() => {})).toBe("behind");
   });
 });
 

@@ -1,7 +1,8 @@
 /** Read barriers in whole groups, on a virtual clock. */
 import { expect, test } from "bun:test";
 import type { Freshness } from "#core/contracts/interfaces/service.ts";
-import { BARRIER_WAIT_MS } from "#core/replication/follower/read-barriers.ts";
+import { BARRIER_WAIT_MS, SILENT_WAIT_MS } from "#core/replication/follower/read-barriers.ts";
+import { LEASE_MS, LEASE_WAIT_MS } from "#core/replication/leader/lease.ts";
 import { THRIFT_AFTER_TURNS } from "#core/replication/leader/thrift.ts";
 import {
   type Member,
@@ -34,9 +35,12 @@ function putWithTtl(group: MemoryCluster, key: string, ttlMs: number) {
   return group.outcome(group.leader.service.execute({ conditions: [], operations }));
 }
 
+/** Freezes all nodes, so that each finds its timers overdue. */
+const pause = (group: MemoryCluster, ms: number) => group.clock.skip(ms);
+
 const delayed = (ms: number) => ({ minDelayMs: ms, maxDelayMs: ms });
 
-test("a read at the leader does not wait", async () => {
+test("a read does not wait at a leader that no other can replace unnoticed", async () => {
   const group = await startGroup();
   expect(read(group.leader, "a").freshness).toBe("fresh");
 });
@@ -102,60 +106,17 @@ test("a lagging follower gives up, and then sends reads to the leader at once", 
   expect(later).toEqual({ freshness: "fresh", value: "1" });
 });
 
-test("reads that wait for a silent leader are served locally once it counts as lost", async () => {
+test("a follower with a silent leader never serves a read as fresh", async () => {
   const group = await startGroup();
   group.stall(0);
   const seen = read(group.follower(0), "a");
-  await group.untilHolds(() => seen.freshness !== undefined, 3_600);
-  expect(seen.freshness).toBe("unknown");
-  expect(read(group.follower(0), "a").freshness).toBe("unknown");
+  await group.untilHolds(() => seen.freshness !== undefined, SILENT_WAIT_MS + 50);
+  expect(seen.freshness).toBe("behind");
+  await group.clock.advance(60_000);
+  expect(read(group.follower(0), "a").freshness).toBe("behind");
 });
 
-/** Freezes all nodes, so that each finds its timers overdue. */
-const pause = (group: MemoryCluster, ms: number) => group.clock.skip(ms);
-
-/** Unlike a cut, this reaches a follower whose traffic is stalled. */
-const reset = (group: MemoryCluster) =>
-  group.follower(0).node.group.follower.leadership?.link.close("reset");
-
-test.each<[string, (group: MemoryCluster) => unknown]>([
-  ["its link was reset", reset],
-  ...[1_200, 60_000].map((ms): [string, (group: MemoryCluster) => void] => [
-    `its link was closed during a pause of ${ms} ms`,
-    (group) => {
-      pause(group, ms);
-      reset(group);
-    },
-  ]),
-  [
-    "it was paused long after it had given up on its leader",
-    async (group) => {
-      await group.clock.advance(10_000);
-      pause(group, 2_000);
-    },
-  ],
-  [
-    "it has restarted",
-    (group) => {
-      group.follower(0).stop();
-      group.follower(0).start();
-    },
-  ],
-])("a follower waits for its leader if %s", async (_, disturb) => {
-  const group = await startGroup();
-  group.stall(0);
-  await disturb(group);
-  const first = read(group.follower(0), "a");
-  await group.clock.advance(1_000);
-  const second = read(group.follower(0), "a");
-  await group.clock.advance(1_000);
-  expect([first, second]).toEqual([{}, {}]);
-  group.resume(0);
-  await group.untilHolds(() => second.freshness !== undefined);
-  for (const { freshness } of [first, second]) expect(freshness).toMatch(/fresh|behind/);
-});
-
-test("a read whose barrier is lost with the link waits for the next link", async () => {
+test("a read whose barrier is lost with the link is not served from the old state", async () => {
   const group = await startGroup(delayed(80));
   await group.outcome(group.write("a", "1"));
   const seen = read(group.follower(0), "a");
@@ -165,30 +126,87 @@ test("a read whose barrier is lost with the link waits for the next link", async
   expect(seen.freshness === "behind" || seen.value === "1").toBe(true);
 });
 
-test("reads wait only once for a leader that has crashed", async () => {
+test("a follower that restarts without a leader never serves a read as fresh", async () => {
   const group = await startGroup();
   group.leader.stop();
-  await group.clock.advance(MOMENT_MS);
-  const seen = read(group.follower(0), "a");
-  await group.clock.advance(2_900);
-  expect(seen).toEqual({});
-  await group.clock.advance(700);
-  expect(seen.freshness).toBe("unknown");
+  group.follower(0).stop();
+  group.follower(0).start();
   await group.clock.advance(60_000);
-  expect(read(group.follower(0), "a").freshness).toBe("unknown");
+  expect(read(group.follower(0), "a").freshness).toBe("behind");
 });
 
-test.each([
-  ["until its followers confirm it", [], 50],
-  ["only briefly for followers that are gone", [0, 1], 3_600],
-])("a leader that was paused waits %s", async (_, silent, withinMs) => {
+test("steady reads renew the leader's lease, so that only the first one waits", async () => {
   const group = await startGroup({ writeQuorum: 1 });
-  group.stall(...silent);
-  pause(group, 5_000);
-  const seen = read(group.leader, "a");
-  expect(seen).toEqual({});
-  await group.untilHolds(() => seen.freshness === "fresh", withinMs);
+  await group.clock.advance(2_000);
+  const first = read(group.leader, "a");
+  expect(first).toEqual({});
+  for (let turn = 0; turn < 50; turn++) {
+    await group.clock.advance(LEASE_MS / 4);
+    expect(read(group.leader, "a").freshness).toBe("fresh");
+  }
+  expect(first.freshness).toBe("fresh");
+});
+
+test.each<[string, (group: MemoryCluster) => unknown]>([
+  ["it is cut off", (group) => group.clock.advance(LEASE_MS)],
+  ["it was paused", (group) => pause(group, LEASE_MS)],
+])("a leader's lease ends if %s, and a linearizable read never uses it", async (_, pass) => {
+  const group = await startGroup({ writeQuorum: 1 });
+  read(group.leader, "a");
+  await group.clock.advance(MOMENT_MS);
+  group.stall(0, 1);
   expect(read(group.leader, "a").freshness).toBe("fresh");
+  const confirmed = group.leader.service.readLinearizable("a").then(
+    () => true,
+    () => false,
+  );
+  await pass(group);
+  const seen = read(group.leader, "a");
+  await group.clock.advance(SILENT_WAIT_MS + 1);
+  expect(seen.freshness).toBe("behind");
+  expect(await group.outcome(confirmed)).toBe(false);
+});
+
+test("a leader that is cut off with one follower gives it no barrier", async () => {
+  const group = await startGroup({ followers: 4, writeQuorum: 2 });
+  group.stall(1, 2, 3);
+  await group.clock.advance(LEASE_MS);
+  const seen = read(group.follower(0), "a");
+  await group.untilHolds(() => seen.freshness !== undefined);
+  expect(seen.freshness).toBe("behind");
+});
+
+test("beside nodes of an earlier release, no read relies on a lease or a barrier", async () => {
+  const group = await startGroup({ writeQuorum: 1, featureLevelMax: 7 });
+  for (let turn = 0; turn < 3; turn++) {
+    const reads = [read(group.leader, "a"), read(group.follower(0), "a")];
+    expect(reads).toEqual([{}, {}]);
+    await group.clock.advance(MOMENT_MS);
+    expect(reads.map(({ freshness }) => freshness)).toEqual(["fresh", "behind"]);
+  }
+});
+
+test.each<[string, boolean, (group: MemoryCluster) => unknown]>([
+  ["has crashed", true, (group) => group.leader.stop()],
+  ["votes", false, () => {}],
+  [
+    "has resigned",
+    false,
+    async (group) => {
+      group.leader.node.group.roles.retire();
+      await group.clock.advance(1);
+      group.leader.stop();
+    },
+  ],
+])("if the last leader %s, whether its successor waits is %p", async (_, waits, end) => {
+  const group = await startGroup({ writeQuorum: 1 });
+  await end(group);
+  const { node, service } = group.follower(0);
+  const promoted = service.promote({ force: false });
+  await group.untilHolds(() => node.group.voting || node.group.leader !== undefined);
+  await group.clock.advance(LEASE_WAIT_MS - 20);
+  expect(node.group.leader === undefined).toBe(waits);
+  await group.outcome(promoted);
 });
 
 test("answering barriers neither fills nor restarts an idle link", async () => {

@@ -1,0 +1,74 @@
+/**
+ * The leader's read lease. When C nodes have answered a heartbeat, no other leader had won its
+ * votes by the time the heartbeat was sent. A later winner waits before it leads, so for LEASE_MS
+ * from that time, this leader has every acknowledged write. DESIGN.md has the whole argument.
+ */
+
+import { CURRENT_READS_LEVEL } from "../../contracts/protocol/protocol.ts";
+import type { SendingParts } from "./sender.ts";
+
+/** How long a confirmation lasts, on the leader's clock. */
+export const LEASE_MS = 160;
+/**
+ * How long the winner of an election waits, on its own clock. A lease ends within 200 ms of real
+ * time, and this wait lasts at least that long, even if each clock's speed is off by a fifth.
+ */
+export const LEASE_WAIT_MS = 240;
+
+interface SentRound {
+  readonly round: number;
+  readonly atMs: number;
+  readonly timeOfDayMs: number;
+}
+
+export class Lease {
+  readonly #parts: SendingParts;
+  /** The heartbeats that could still extend the lease, oldest first. */
+  readonly #unconfirmed: SentRound[] = [];
+  #endsAtMs = Number.NEGATIVE_INFINITY;
+  /** The end by the wall clock, which unlike the monotonic one runs while the machine sleeps. */
+  #endsAtTimeOfDayMs = Number.NEGATIVE_INFINITY;
+  #renewsAtMs = Number.POSITIVE_INFINITY;
+
+  constructor(parts: SendingParts) {
+    this.#parts = parts;
+  }
+
+  /**
+   * Whether this leader certainly has every write that has been acknowledged so far. A call in the
+   * second half of the lease renews it, so steady reads never wait, and an idle group is silent.
+   * Every GET calls this, so it must not allocate.
+   */
+  holds(): boolean {
+    const { leader, clock, sender } = this.#parts;
+    if (leader.confirmsAlone) return true;
+    const nowMs = clock.nowMs();
+    if (nowMs >= this.#endsAtMs || clock.timeOfDayMs() >= this.#endsAtTimeOfDayMs) return false;
+    if (nowMs >= this.#renewsAtMs && !sender.heartbeatWanted) sender.requestHeartbeat();
+    return true;
+  }
+
+  /** Must be called before the heartbeat of this round is sent. */
+  sending(round: number): void {
+    const { leader, clock, links } = this.#parts;
+    // The winner of an election does not wait if it runs an earlier release, or in a partition.
+    if (leader.assigned || links.builds.level.current < CURRENT_READS_LEVEL) return;
+    const atMs = clock.nowMs();
+    const unconfirmed = this.#unconfirmed;
+    while ((unconfirmed[0]?.atMs ?? atMs) + LEASE_MS <= atMs) unconfirmed.shift();
+    unconfirmed.push({ round, atMs, timeOfDayMs: clock.timeOfDayMs() });
+    this.#renewsAtMs = atMs + LEASE_MS / 2;
+  }
+
+  /** Extends the lease by the heartbeats that are now confirmed. */
+  acknowledged(): void {
+    const { leader } = this.#parts;
+    for (let sent = this.#unconfirmed[0]; sent !== undefined; sent = this.#unconfirmed[0]) {
+      // The R nodes that may confirm a single read are too few: an election can do without them.
+      if (leader.confirmations(sent.round) <= leader.writeQuorum) return;
+      this.#unconfirmed.shift();
+      this.#endsAtMs = sent.atMs + LEASE_MS;
+      this.#endsAtTimeOfDayMs = sent.timeOfDayMs + LEASE_MS;
+    }
+  }
+}
