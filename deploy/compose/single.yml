@@ -7,3 +7,8 @@ services:
     environment:
       REDIS_PORT: 6379
     ports: ["127.0.0.1:6379:6379"]
+    volumes: ["redis_data:/data"]
+
+# The volume outlives the container; `docker compose down --volumes` removes it.
+volumes:
+  redis_data:
