@@ -42,7 +42,11 @@ export class ByteFile implements Disposable {
       if (size <= IN_MEMORY_BYTES_MAX) continue;
       for (const each of held.splice(0)) fd = await appendTemporary(fd, each);
     }
-    return new ByteFile(fd ?? Buffer.concat(held));
+    if (fd === undefined) return new ByteFile(Buffer.concat(held));
+    // The runtime sizes its heap by what the last full collection found alive. If that included
+    // the held bytes, it would let about 40 MiB more garbage pile up while the file is read.
+    Bun.gc(true);
+    return new ByteFile(fd);
   }
 
   /** A file descriptor with the content, which stays open until `dispose`. */
