@@ -1,6 +1,6 @@
 /**
- * Rewrites a Compose project so that it shares no name, port or writable file with the original, and
- * reaches nothing on the host. A submission is a stranger's file, so only listed settings are kept.
+ * Rewrites a Compose project so that it shares no name, port or writable file with the original,
+ * and reaches nothing on the host. A submission is a stranger's file, so only listed settings stay.
  */
 import { cpSync, existsSync, mkdirSync } from "node:fs";
 import { isAbsolute, join, relative, resolve } from "node:path";
