@@ -4,6 +4,7 @@ import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 import { findStaleReads } from "../linearizability/current.ts";
 import { startRecording } from "../linearizability/recorder.ts";
 import { call } from "../support/http/call.ts";
+import { runKvnode } from "../support/processes/kvnode-process.ts";
 import { type LabCluster, startLabCluster } from "../support/processes/lab-cluster.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
 
@@ -91,5 +92,7 @@ test("a node that is cut off fails every default read, and still serves local on
     const local = await call("GET", `${urls[1]}${path}${path.endsWith("?") ? "" : "&"}level=local`);
     expect([path, local.status]).toEqual([path, 200]);
   });
+  const exported = runKvnode(["export", "-", "--stale", "--node", urls[1] as string]);
   await Promise.all(checked);
+  expect(await exported).toMatchObject({ code: 0, stdout: expect.stringContaining("route0") });
 });

@@ -238,9 +238,7 @@ export async function databasesInUse(service: KeyService, slice: TimeSlice): Pro
 const DATABASES_DOC: RouteDoc = {
   tag: "keys",
   summary: "List the databases that have keys",
-  description:
-    "A member of a group looks at its own replica, and a worker at all partitions. A token " +
-    "with a prefix sees only its own keys.",
+  description: "A worker looks at all partitions. A token with a prefix sees only its own keys.",
   parameters: [LOCAL_IN_QUERY],
   answer: {
     description: "The databases in order. Workers, and tokens with a prefix, get no `keys`.",

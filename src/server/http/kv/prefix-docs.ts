@@ -96,8 +96,8 @@ export const USAGE_DOC: RouteDoc = {
   tag: "keys",
   summary: "Count keys and bytes by prefix",
   description:
-    "Scans the keys while other requests continue, so the result is not a snapshot. A member " +
-    "of a group counts its own replica. A worker counts each partition at its primary. " +
+    "Scans the keys while other requests continue, so the result is not a snapshot. A worker " +
+    "counts each partition at its primary. " +
     describeProgress('{"keys":50000}'),
   parameters: [
     PREFIX_IN_QUERY,

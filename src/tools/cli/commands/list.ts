@@ -34,8 +34,8 @@ export function addList(program: Command): void {
     .command("list")
     .summary("list keys and values")
     .description(
-      "Lists keys and values in key order, one page at a time. A node of a group lists its " +
-        "own replica; a worker lists the whole cluster.",
+      "Lists keys and values in key order, one page at a time. In a group without " +
+        "FAILOVER_TIMEOUT, a node lists its own replica. A worker lists the whole cluster.",
     )
     .option("--prefix <text>", "only keys with this prefix", "")
     .option("--after <key>", "start after this key (for the next page)")

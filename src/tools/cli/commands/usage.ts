@@ -27,8 +27,9 @@ export function addUsage(program: Command): void {
     .command("usage")
     .summary("show which prefixes have the most data")
     .description(
-      "Counts the keys and the bytes of their names and values by prefix, largest first. A node " +
-        "of a group counts its own replica; a worker counts the whole cluster.",
+      "Counts the keys and the bytes of their names and values by prefix, largest first. In a " +
+        "group without FAILOVER_TIMEOUT, a node counts its own replica. A worker counts the " +
+        "whole cluster.",
     )
     .option("--prefix <text>", "only keys with this prefix", "")
     .addOption(delimiterOption("what ends a prefix (default: /)"))

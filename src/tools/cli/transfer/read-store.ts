@@ -99,17 +99,18 @@ function contentsOf(
 
 async function listedEntries(client: NodeClient, { prefix, stale }: ReadOptions) {
   const entries: StoredEntry[] = [];
-  for await (const page of listPages(client, { limit: 1000, prefix: prefix || null })) {
+  const level = await listingLevel(client, stale);
+  for await (const page of listPages(client, { limit: 1000, prefix: prefix || null, level })) {
     for (const text of elementTexts(memberTexts(page.text).get("items") ?? "[]")) {
       const isCollection = memberTexts(text).has("type");
-      const entry = isCollection ? await readCollection(client, text) : entryOf(text);
+      const entry = isCollection ? await readCollection(client, text, level) : entryOf(text);
       if (entry !== undefined) entries.push(entry);
     }
   }
   const [first] = entries;
-  // A follower lists its own replica without a warning, so test for a leader with a linearizable
-  // read.
-  if (first !== undefined) {
+  // Without automatic failover, a follower lists its own replica without a warning. So test for a
+  // leader with a linearizable read.
+  if (first !== undefined && level === undefined) {
     const path = pathOfListed(first.key, { level: "linearizable" });
     const reply = await requestAtLeader(client, { path, isLong: true });
     if (isLeaderless(reply) && !stale) throw new NoLeaderError(client, reply);
@@ -121,23 +122,39 @@ async function listedEntries(client: NodeClient, { prefix, stale }: ReadOptions)
   return entries;
 }
 
+type Level = "local" | undefined;
+
+/** Chooses local reads if the node can't list keys without a leader, and `stale` allows them. */
+async function listingLevel(client: NodeClient, stale: boolean | undefined): Promise<Level> {
+  const reply = await requestKeys(client, { path: "/kv?limit=1&values=false", isLong: true });
+  if (!isLeaderless(reply)) return undefined;
+  if (!stale) throw new NoLeaderError(client, reply);
+  warnStale(client);
+  return "local";
+}
+
 /** Undefined if the key was deleted after it was listed. */
-async function readCollection(client: NodeClient, item: string): Promise<StoredEntry | undefined> {
+async function readCollection(
+  client: NodeClient,
+  item: string,
+  level: Level,
+): Promise<StoredEntry | undefined> {
   const key = keyIn(memberTexts(item));
   const { type } = JSON.parse(item) as { type: Contents["type"] };
   const members: string[] = [];
   for (let after: string | undefined; ; ) {
-    const path = pathOfListed(key, { limit: 1000, after });
+    const path = pathOfListed(key, { limit: 1000, after, level });
     const reply = await requestKeys(client, { path, isLong: true });
     if (reply.status === 404) return undefined;
     if (!reply.ok) throw refusal(reply);
     if (reply.body.type === undefined) return entryOf(reply.text);
-    if (reply.body.type !== type) return readCollection(client, reply.text);
+    if (reply.body.type !== type) return readCollection(client, reply.text, level);
     pushAll(members, elementTexts(memberTexts(reply.text).get("members") ?? "[]"));
     after = (reply.body.next as string | null) ?? undefined;
     if (after !== undefined) continue;
     if (reply.body.groups) {
-      for await (const record of readGroups(client, key)) members.push(JSON.stringify(record));
+      for await (const record of readGroups(client, key, level))
+        members.push(JSON.stringify(record));
     }
     return { ...entryOf(reply.text), collection: { type, members, ...historyIn(reply.body) } };
   }
@@ -147,10 +164,10 @@ async function readCollection(client: NodeClient, item: string): Promise<StoredE
  * Yields a stream's consumer groups. Each group's position is read before its pending entries, so
  * that an entry delivered between the two reads is not lost.
  */
-async function* readGroups(client: NodeClient, key: string): AsyncGenerator<object> {
+async function* readGroups(client: NodeClient, key: string, level: Level): AsyncGenerator<object> {
   async function* rows(part: string, groupBase64?: string) {
     for (let after: string | null | undefined; after !== null; ) {
-      const path = pathOfListed(key, { part, groupBase64, limit: 1000, after });
+      const path = pathOfListed(key, { part, groupBase64, limit: 1000, after, level });
       const reply = await requestKeys(client, { path });
       if (reply.status === 404) return;
       if (!reply.ok) throw refusal(reply);
