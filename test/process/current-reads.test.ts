@@ -15,8 +15,9 @@ let urls: string[];
 beforeAll(async () => {
   // Each write reaches one follower well after its acknowledgement.
   const delays = ["--min-delay", "1ms", "--max-delay", "20ms"];
-  const timeouts = ["--failover-timeout", "600s", "--replication-timeout", "500ms"];
-  lab = await startLabCluster({ flags: ["--write-quorum", "1", ...delays, ...timeouts] });
+  const flags = ["--write-quorum", "1", "--replication-timeout", "500ms", ...delays];
+  // Only a promotion replaces a leader, which therefore never gives up by itself.
+  lab = await startLabCluster({ flags, env: { FAILOVER_TIMEOUT: "600s" } });
   const nodes = await lab.see();
   urls = NAMES.map((name) => nodes[name]?.url ?? "");
 });

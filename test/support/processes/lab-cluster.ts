@@ -21,11 +21,13 @@ export interface LabCluster {
 export function startLabCluster({
   followers = 2,
   flags = ["--write-quorum", "1"],
+  env = {},
 }: {
   readonly followers?: number;
   readonly flags?: readonly string[];
+  readonly env?: Record<string, string>;
 } = {}): Promise<LabCluster> {
-  return startLab(["--followers", String(followers), ...flags]);
+  return startLab(["--followers", String(followers), ...flags], env);
 }
 
 /** A controller and four workers, with failure detection within two seconds. */
@@ -37,8 +39,8 @@ export function startPartitionedLab(): Promise<LabCluster> {
   ]);
 }
 
-async function startLab(flags: readonly string[]): Promise<LabCluster> {
-  const cluster = await startLocalCluster(flags);
+async function startLab(flags: readonly string[], env = {}): Promise<LabCluster> {
+  const cluster = await startLocalCluster(flags, { env });
   const url = /^Faults page: (\S+)\/$/m.exec(cluster.stdout())?.[1] ?? "";
   return {
     url,
