@@ -14,7 +14,7 @@ import type { Certificates } from "#server/security/certificates.ts";
 import { createCommands, watchGroup } from "#server/serving/commands.ts";
 import type { SimulatedWorld } from "../world/simulated-world.ts";
 
-const ENV = { DATA_DIR: "none", REDIS_PORT: "6379", MAX_MEMORY: "1GiB" };
+const ENV = { DATA_DIR: "none", HOST: "0.0.0.0", REDIS_PORT: "6379", MAX_MEMORY: "1GiB" };
 export const DEFAULTS = readSettings({ env: ENV }).settings as GroupNodeSettings;
 const NO_TLS = { server: undefined, onRenewal() {} } as unknown as Certificates;
 
