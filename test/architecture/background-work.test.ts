@@ -16,6 +16,7 @@ const SLICES = {
   "server/redis/pubsub/census.ts": 2,
   "server/redis/pubsub/deliveries.ts": 1,
   "server/redis/pubsub/notifier.ts": 1,
+  "server/redis/pubsub/reporter.ts": 1,
   "server/redis/session/client.ts": 1,
   // The node serves nobody meanwhile: it is starting, loading a snapshot, or without a leader.
   "core/replication/follower/snapshot-loader.ts": 2,

@@ -26,20 +26,24 @@ async function subscribed(node: GroupNode, line: string): Promise<Wire> {
   return wire;
 }
 
+const untilCounted = (wire: Wire, channel: string, count: number) =>
+  waitUntil(async () => (await wire.ask(`PUBLISH ${channel} x`)) === `:${count}\r\n`);
+
 test.each([...PLACES])(
   "in a %s, every subscriber gets every message once, in its publisher's order",
   async (place) => {
     using stack = new DisposableStack();
     const subscribers = await Promise.all(places[place].map((at) => subscribed(at, "SUBSCRIBE c")));
     const publishers = places[place].map((node) => stack.use(dial(node)));
+    for (const wire of publishers) await untilCounted(wire, "c", 3);
     const sent = times(3, (from) => times(300, (number) => `${from}:\xff${number}`));
     const counts = publishers.map((wire, from) =>
       wire.pipelined((sent[from] ?? []).map((message) => `PUBLISH c ${message}`)),
     );
-    expect(new Set((await Promise.all(counts)).flat())).toEqual(new Set([":1\r\n"]));
+    expect(new Set((await Promise.all(counts)).flat())).toEqual(new Set([":3\r\n"]));
     for (const wire of subscribers) {
       const received = times(3, (): string[] => []);
-      for (let count = 0; count < 900; count++) {
+      while (received.flat().length < 900) {
         const message = (await wire.reply()).split("\r\n")[6] ?? "";
         received[Number(message[0])]?.push(message);
       }
@@ -70,6 +74,9 @@ test.each([...PLACES])("in a %s, PUBSUB reports on all nodes and INFO on one", a
   using wire = dial(third);
   const ask = () => wire.pipelined(["PUBSUB CHANNELS r*", "PUBSUB NUMSUB room1", "PUBSUB NUMPAT"]);
   expect(await ask()).toEqual([encode("room1"), `*2\r\n${bulk("room1")}:2\r\n`, ":2\r\n"]);
+  const inScript =
+    "return {redis.call('PUBSUB','NUMSUB','room1')[2],redis.call('PUBSUB','NUMPAT')}";
+  await waitUntil(async () => (await wire.ask(["EVAL", inScript, "0"])) === "*2\r\n:2\r\n:2\r\n");
   using beside = dial(second);
   expect(await beside.ask("CLIENT LIST")).toMatch(/flags=P .* sub=1 psub=2 /);
   expect(await beside.ask("INFO")).toMatch(
@@ -131,7 +138,7 @@ test("the subscriptions of a client that does not read still take effect", async
   const name = "c".repeat(1_000);
   const task = `SUBSCRIBE ${name}\r\nUNSUBSCRIBE ${name}\r\n`;
   await deaf.send(`${task.repeat(8_000)}SUBSCRIBE last\r\n`);
-  await waitUntil(async () => (await wire.ask("PUBLISH last m")) === ":1\r\n");
+  await untilCounted(wire, "last", 1);
 });
 
 test("messages keep flowing while the leader is down and after it is replaced", async () => {

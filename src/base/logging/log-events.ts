@@ -114,6 +114,7 @@ const OF_NODES_AND_WORKERS = [
   "leader.foreign",
   "peer.connected",
   "peer.outdated",
+  "messages.missed",
   "notifications.dropped",
   "notifications.missed",
   "subscriber.dropped",

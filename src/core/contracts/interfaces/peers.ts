@@ -57,7 +57,21 @@ export function checkJoined({ isJoining }: Pick<Peers, "isJoining">): void {
   if (isJoining) throw JOINING;
 }
 
+/**
+ * How a link from another node has ended: its sender has `replaced` it with a new one, or it has
+ * `closed`, possibly with published messages that had arrived but were still `unread`.
+ */
+export type LinkEnd = "closed" | "replaced" | "unread";
+
+export interface LinkWatcher {
+  /** Called when anything arrives from the process `from`, even a part of a large message. */
+  heard(from: string): void;
+  ended(from: string, how: LinkEnd): void;
+}
+
 export interface Peers {
+  /** The ID of this process, which the other nodes' handlers get as `from`. */
+  readonly instance: string;
   /** How many other nodes there are, reachable or not. */
   readonly count: number;
   readonly isolation: Isolation | undefined;
@@ -69,6 +83,13 @@ export interface Peers {
   readonly requiredAction?: string | undefined;
   /** Sends a message to every other node: at most once, and in the order of the calls. */
   broadcast(topic: Topic, payload: readonly string[]): void;
+  /**
+   * Like `broadcast`, with a payload for each node, and without waiting for the end of the turn.
+   * `missedAtMs` is the latest time at which this node may have published a message that was lost
+   * on its way to that node.
+   */
+  tellEach(topic: Topic, payloadOf: (missedAtMs: number | undefined) => readonly string[]): void;
+  watchLinks(watcher: LinkWatcher): void;
   /**
    * Like `broadcast`, and resolves to the answers. Nodes that are unreachable or do not answer
    * within REPLICATION_TIMEOUT are left out. The promise never rejects.

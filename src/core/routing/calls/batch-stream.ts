@@ -65,7 +65,7 @@ export class BatchStream {
   flushSoon(): void {
     if (!this.#flushScheduled) {
       this.#flushScheduled = true;
-      this.#clock.endOfTurn(this.#flush);
+      this.#clock.endOfTurn(this.flush);
     }
   }
 
@@ -119,7 +119,8 @@ export class BatchStream {
     return this.#sentBytes - this.#confirmedBytes < WINDOW_BYTES;
   }
 
-  readonly #flush = (): void => {
+  /** Sends the available records now, as far as the peer has room. */
+  readonly flush = (): void => {
     this.#flushScheduled = false;
     while (this.#hasRoom) {
       const unsent = this.#unsent.length > 0 ? this.#unsent : this.#nextBatch();

@@ -3,7 +3,7 @@ import type { Cancel } from "#base/clock.ts";
 import type { Logger } from "#base/logging/log.ts";
 import { Backlog } from "./backlog.ts";
 import { type LinkParts, OutgoingLink } from "./outgoing-link.ts";
-import { type Message, type PeerAnswer, PROBE } from "./records.ts";
+import type { Message, PeerAnswer } from "./records.ts";
 
 /** Above this backlog, senders wait for a node that responds. */
 export const CONGESTED_BYTES = 4 * 1024 * 1024;
@@ -21,6 +21,8 @@ const ROUTINE: readonly Message["topic"][] = ["discovery", "tracking", "rdb"];
 
 export interface DestinationParts extends LinkParts {
   readonly logger: Logger;
+  /** When this node last published a message. */
+  publishedAtMs(): number | undefined;
   /** Called when a backlog stops being congested. */
   relieved(): void;
   heard(address: string): void;
@@ -29,6 +31,8 @@ export interface DestinationParts extends LinkParts {
 type OnAnswer = (payload: PeerAnswer["payload"]) => void;
 
 export class Destination {
+  /** No published message that this node may have missed is newer than this. */
+  missedAtMs: number | undefined;
   readonly #address: string;
   readonly #parts: DestinationParts;
   readonly #backlog = new Backlog<Message>();
@@ -38,13 +42,17 @@ export class Destination {
   #cancelRetry: Cancel | undefined;
   /** Whether the node is known not to respond in time. */
   #silent = false;
-  /** Whether any message for this node was one whose loss matters to a client. */
+  /** Whether any message since the last loss was one whose loss matters to a client. */
   #matters = false;
+  /** Whether the link's unconfirmed messages may include a published one. */
+  #isPublishing = false;
   #stopped = false;
 
   constructor(address: string, parts: DestinationParts) {
     this.#address = address;
     this.#parts = parts;
+    // The node may have had subscribers before this one knew of it.
+    this.missedAtMs = parts.publishedAtMs();
   }
 
   get instance(): string | undefined {
@@ -75,11 +83,10 @@ export class Destination {
       this.#cancelRetry = undefined;
     }
     const isReachable = this.#reachable;
-    const isReport = message.topic === "keyspace" && message.payload[0] === "";
-    const isRoutine = ROUTINE.includes(message.topic) || isReport;
-    this.#matters ||= message !== PROBE && !isRoutine;
+    this.#matters ||= !isRoutine(message);
     if (this.#backlog.bytes > (isReachable ? this.#parts.bytesMax : SILENT_BYTES_MAX)) {
       this.#warn("too many messages are waiting for it");
+      if (message.topic === "publish") this.#missed();
       return false;
     }
     this.#backlog.add(message);
@@ -87,6 +94,10 @@ export class Destination {
     else if (this.#cancelRetry === undefined) this.#dial();
     if (onAnswer !== undefined && isReachable) this.#questions.set(message.question, onAnswer);
     return isReachable;
+  }
+
+  flush(): void {
+    this.#link?.flush();
   }
 
   forget(question: number): void {
@@ -130,6 +141,8 @@ export class Destination {
   #next(): Message | undefined {
     const wasCongested = this.congested;
     const message = this.#backlog.take();
+    if (this.#link?.confirmed) this.#isPublishing = false;
+    this.#isPublishing ||= message?.topic === "publish";
     if (wasCongested && !this.congested) this.#parts.relieved();
     return message;
   }
@@ -139,6 +152,8 @@ export class Destination {
     const { clock } = this.#parts;
     const { instance, confirmed } = this.#link as OutgoingLink;
     this.#link = undefined;
+    if (this.#isPublishing && !confirmed) this.#missed();
+    this.#isPublishing = false;
     if (!this.#stopped && !confirmed) {
       this.#warn(reason);
       const isRefused = clock.nowMs() - dialedAtMs <= REFUSED_WITHIN_MS;
@@ -146,7 +161,7 @@ export class Destination {
       // After a refused connection, drop only the messages that were waiting at the dial. The node
       // may have started since, and must then get the later ones.
       const dropped = this.#silent ? this.#backlog.length : instance === undefined ? waiting : 0;
-      for (let left = dropped; left > 0; left--) this.#backlog.take();
+      this.#drop(dropped, this.#silent ? undefined : dialedAtMs);
       this.#cancelRetry = clock.after(RETRY_MS, () => {
         this.#cancelRetry = undefined;
         if (this.#backlog.length > 0) this.#dial();
@@ -156,6 +171,21 @@ export class Destination {
       return;
     }
     this.#giveUp();
+  }
+
+  /** Drops the oldest messages, which were all queued by `untilMs`. */
+  #drop(count: number, untilMs: number | undefined): void {
+    let hasPublished = false;
+    for (let left = count; left > 0; left--) {
+      if (this.#backlog.take()?.topic === "publish") hasPublished = true;
+    }
+    if (hasPublished) this.#missed(untilMs);
+    if (this.#backlog.length === 0) this.#matters = false;
+  }
+
+  #missed(untilMs = Number.POSITIVE_INFINITY): void {
+    const atMs = Math.min(untilMs, this.#parts.publishedAtMs() ?? untilMs);
+    this.missedAtMs = Math.max(atMs, this.missedAtMs ?? atMs);
   }
 
   /** Releases everyone who waits for this node. */
@@ -168,4 +198,9 @@ export class Destination {
   #warn(reason: string): void {
     if (this.#matters) this.#parts.logger.warn("peer.missed", { address: this.#address, reason });
   }
+}
+
+function isRoutine({ topic, question, payload }: Message): boolean {
+  if (topic === "keyspace") return payload[0] === "";
+  return topic === "subscriptions" ? question === 0 : ROUTINE.includes(topic);
 }

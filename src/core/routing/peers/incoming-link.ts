@@ -20,6 +20,8 @@ export interface IncomingLinkOptions extends Pick<LinkParts, "directory" | "cloc
   /** Called when the sender has been accepted, before its first message. */
   admitted(): void;
   handle(message: Message): PeerAnswer["payload"];
+  /** Called whenever messages are handled, or a part of one arrives. */
+  heard(): void;
   /** Called when another part of a large message has arrived. */
   delayed(): void;
   /** Called when a piece of a large batch has arrived. */
@@ -36,6 +38,8 @@ export class IncomingLink implements LinkEvents {
   readonly #answers = new Backlog<PeerAnswer>();
   readonly #cancelCheck: Cancel;
   #sender: Identity | undefined;
+  /** How many of the unhandled messages are published ones. */
+  #unread = 0;
   #identified = false;
   /** Whether anything has arrived since the last check for silence. */
   #active = true;
@@ -55,6 +59,14 @@ export class IncomingLink implements LinkEvents {
       if (!this.#active) this.close(`silent for more than ${SILENCE_MS} ms`);
       this.#active = false;
     });
+  }
+
+  get isAdmitted(): boolean {
+    return this.#sender !== undefined;
+  }
+
+  get hasUnread(): boolean {
+    return this.#unread > 0;
   }
 
   get heldBytes(): number {
@@ -83,6 +95,7 @@ export class IncomingLink implements LinkEvents {
 
   transferring(): void {
     this.#active = true;
+    if (this.isAdmitted) this.#options.heard();
     this.#options.delayed();
   }
 
@@ -106,11 +119,14 @@ export class IncomingLink implements LinkEvents {
       return;
     }
     if (this.#unhandled.bytes > this.#options.bytesMax) throw new FrameError("too many messages");
-    this.#unhandled.add(MESSAGE.read(from));
+    const message = MESSAGE.read(from);
+    if (message.topic === "publish") this.#unread += 1;
+    this.#unhandled.add(message);
   }
 
   readonly #handleSome = (): void => {
-    const { clock } = this.#options;
+    const { clock, heard } = this.#options;
+    if (this.isAdmitted && !this.#closed) heard();
     const slice = clock.scheduler.slice(UNSTOPPABLE);
     while (!this.#closed && this.#unhandled.length > 0) {
       this.#handle(this.#unhandled.take() as Message);
@@ -122,6 +138,7 @@ export class IncomingLink implements LinkEvents {
   };
 
   #handle(message: Message): void {
+    if (message.topic === "publish") this.#unread -= 1;
     const payload = this.#options.handle(message);
     if (message.question === 0) return;
     if (this.#answers.bytes > this.#options.bytesMax) this.close("too many questions");

@@ -8,6 +8,8 @@ import { maxOf } from "#base/structures/arrays.ts";
 import type {
   AskOptions,
   Isolation,
+  LinkEnd,
+  LinkWatcher,
   Peers,
   Topic,
   TopicHandler,
@@ -46,6 +48,8 @@ export class Mesh implements Peers {
   #isCurrent = false;
   /** This node's slot when `#destinations` was last compared with the directory. */
   #slot: number | undefined;
+  #watcher: LinkWatcher | undefined;
+  #publishedAtMs: number | undefined;
   #lastQuestion = 0;
   #unansweredProbes = 0;
   /** The address of the node that responded last. */
@@ -65,6 +69,7 @@ export class Mesh implements Peers {
       isReached: (instance) =>
         instance === node.hello.instance ||
         this.#destinations.values().some((other) => other.instance === instance),
+      publishedAtMs: () => this.#publishedAtMs,
       relieved: () => this.#relieved(),
       heard: (address) => {
         this.#lastHeard = address;
@@ -72,6 +77,10 @@ export class Mesh implements Peers {
       },
     };
     node.acceptors.topics = (link, from) => this.#accept(link, from);
+  }
+
+  get instance(): string {
+    return this.#parts.hello.instance;
   }
 
   get isJoining(): boolean {
@@ -125,7 +134,20 @@ export class Mesh implements Peers {
 
   broadcast(topic: Topic, payload: readonly string[]): void {
     const message = { topic, question: 0, payload };
-    for (const destination of this.#others()) destination.send(message);
+    const others = this.#others();
+    if (topic === "publish") this.#publishedAtMs = this.#options.clock.nowMs();
+    for (const destination of others) destination.send(message);
+  }
+
+  tellEach(topic: Topic, payloadOf: (missedAtMs: number | undefined) => readonly string[]): void {
+    for (const destination of this.#others()) {
+      destination.send({ topic, question: 0, payload: payloadOf(destination.missedAtMs) });
+      destination.flush();
+    }
+  }
+
+  watchLinks(watcher: LinkWatcher): void {
+    this.#watcher = watcher;
   }
 
   async ask(
@@ -228,6 +250,7 @@ export class Mesh implements Peers {
         this.#destinations.get(address)?.dialedBy(instance);
       },
       handle: (message) => this.#handle(message, instance),
+      heard: () => this.#watcher?.heard(instance),
       delayed: () => {
         for (const notify of this.#onDelay) notify(instance);
       },
@@ -235,7 +258,7 @@ export class Mesh implements Peers {
         const isFull = holdTooMuch(this.#incoming, this.#parts.bytesMax);
         if (isFull) incoming.close("too many large messages are arriving at once");
       },
-      closed: () => this.#incoming.delete(incoming),
+      closed: () => this.#ended(incoming, "closed"),
     });
     this.#incoming.add(incoming);
     return incoming;
@@ -246,8 +269,15 @@ export class Mesh implements Peers {
    */
   #supersede(newest: IncomingLink): void {
     for (const link of this.#incoming) {
-      if (link !== newest && link.instance === newest.instance) link.close("replaced");
+      if (link === newest || link.instance !== newest.instance) continue;
+      this.#ended(link, "replaced");
+      link.close("replaced");
     }
+  }
+
+  #ended(link: IncomingLink, how: LinkEnd): void {
+    if (!this.#incoming.delete(link) || !link.isAdmitted || this.#closed) return;
+    this.#watcher?.ended(link.instance, link.hasUnread ? "unread" : how);
   }
 
   /** A bug in a handler fails only its message, unless it has violated an invariant. */

@@ -98,6 +98,10 @@ export class OutgoingLink {
     this.#stream.flushSoon();
   }
 
+  flush(): void {
+    if (this.instance !== undefined && !this.#closed) this.#stream.flush();
+  }
+
   close(reason: string): void {
     this.#link.close(reason);
   }

@@ -39,7 +39,6 @@ export class Census {
     this.#local = local;
     this.#scheduler = scheduler;
     this.#asksOthers = asksOthers;
-    peers.serve("subscriptions", (question) => this.#answer(question));
   }
 
   /** The distinct channels or patterns that have a subscriber and start with `prefix`. */
@@ -72,10 +71,11 @@ export class Census {
 
   async #askAll(question: Question): Promise<(readonly string[])[]> {
     const others = this.#asksOthers ? await this.#peers.ask("subscriptions", question) : [];
-    return [this.#answer(question) ?? [], ...others];
+    return [this.answer(question) ?? [], ...others];
   }
 
-  #answer([what, ...words]: readonly string[]): string[] | undefined {
+  /** Returns undefined for a payload that is not a question. */
+  answer([what, ...words]: readonly string[]): string[] | undefined {
     if (what === "count" || what === "count shard") {
       const local = this.#local[what === "count" ? "channel" : "shard"];
       return words.map((name) => `${local.get(name)?.size ?? 0}`);

@@ -20,6 +20,7 @@ import { Census } from "./census.ts";
 import { Deliveries, type DeliveriesOptions } from "./deliveries.ts";
 import { type ChannelKind, Envelope, type Kind } from "./envelope.ts";
 import type { Mailbox } from "./mailbox.ts";
+import { OtherNodes } from "./other-nodes.ts";
 import { PATTERN_WEIGHT_MAX, Patterns, weightOf } from "./patterns.ts";
 
 /** The approximate memory of a subscription apart from its name. */
@@ -33,6 +34,8 @@ export const SENTINEL_CHANNELS: ReadonlySet<string> = new Set([
   "+replica-reconf-done",
   "+slave-reconf-done",
 ]);
+/** The channels and patterns of keyspace events and tracking, which notice their own losses. */
+const OF_KEYS = /^(?:__key(?:space@|event@|\*)|__redis__:invalidate$)/;
 
 /**
  * In a script's list of messages, this mark says that the next channel is a shard channel. It is
@@ -42,7 +45,14 @@ export const SHARD_MARK = SWITCH_MASTER;
 
 export interface Recipient {
   readonly mailbox: Mailbox;
-  readonly client: { readonly protocol: Protocol; readonly quits: boolean; readonly ip: string };
+  readonly client: {
+    readonly protocol: Protocol;
+    readonly quits: boolean;
+    readonly ip: string;
+    readonly controls: { kill(): void };
+  };
+  /** Since when it has had subscriptions. It can't have missed an older message. */
+  readonly sinceMs: number;
   /** The subscriber receives only the channels that start with these bytes. */
   readonly prefix: string;
   /** The subscriber receives only the events of keys that start with these bytes. */
@@ -64,6 +74,7 @@ export interface ChannelsOptions extends DeliveriesOptions {
 export class Channels {
   readonly deliveries: Deliveries;
   readonly census: Census;
+  readonly others: OtherNodes;
   /** The subscribers at this node, by name. */
   readonly local = {
     channel: new Map<string, Set<Recipient>>(),
@@ -73,6 +84,10 @@ export class Channels {
   readonly #options: ChannelsOptions;
   readonly #patterns = new Patterns();
   readonly #budget: Budget;
+  /** False for cluster clients, which expect each node to count only its own subscribers. */
+  readonly #sharesCounts: boolean;
+  /** The number of subscriptions, apart from those of Sentinel events. */
+  #subscriptions = 0;
 
   constructor(options: ChannelsOptions) {
     const { peers, clock, budgets } = options;
@@ -81,12 +96,30 @@ export class Channels {
     this.deliveries = options.deliveries ?? new Deliveries(budgets.deliveries, options);
     const asksOthers = options.redisDiscovery !== "cluster";
     this.census = new Census({ peers, local: this.local, scheduler: clock.scheduler, asksOthers });
-    peers.serve("publish", ([channel, message, kind]) => {
+    this.#sharesCounts = asksOthers;
+    this.others = new OtherNodes({
+      peers,
+      clock,
+      local: this.local,
+      bytesMax: this.#budget.bytesMax,
+      hasSubscribers: () => this.#subscriptions > 0,
+      missed: (untilMs, reason) => this.#dropMissing(untilMs, reason),
+    });
+    peers.serve("subscriptions", (payload, from) => {
+      this.others.receive(payload, from);
+      return this.census.answer(payload);
+    });
+    peers.serve("publish", ([channel, message, kind], from) => {
+      this.others.publishers.received(from);
       const isValid = channel !== undefined && message !== undefined && channel !== SWITCH_MASTER;
       if (!isValid || channel.length > TEXT_KEY_BYTES_MAX) return undefined;
       this.#deliver(channel, message, kind === "shard" ? kind : "channel");
       return undefined;
     });
+  }
+
+  nowMs(): number {
+    return this.#options.clock.nowMs();
   }
 
   /** Throws unless these channels or patterns may be used now. Pass no `token` for patterns. */
@@ -158,18 +191,37 @@ export class Channels {
   }
 
   /**
-   * Sends a message to all nodes, and returns its number of deliveries at this node. Call
-   * `checkPublish` first.
+   * Closes the connections that may have missed a message. Each first gets the reply to a write in
+   * progress, which its client would otherwise repeat.
+   */
+  #dropMissing(untilMs: number, reason: string): void {
+    const dropped = new Set<Recipient>();
+    for (const names of Object.values(this.local)) {
+      for (const [name, recipients] of names) {
+        if (SENTINEL_CHANNELS.has(name) || OF_KEYS.test(name)) continue;
+        for (const one of recipients) if (one.sinceMs <= untilMs) dropped.add(one);
+      }
+    }
+    for (const { client } of dropped) client.controls.kill();
+    const count = dropped.size;
+    if (count > 0) this.#options.logger.warn("messages.missed", { count, reason });
+  }
+
+  /**
+   * Sends a message to all nodes. Returns its number of deliveries at this node, plus the
+   * subscribers that the others last reported. Call `checkPublish` first.
    */
   publish(channel: string, message: string, kind: ChannelKind = "channel"): number {
     const payload = kind === "shard" ? [channel, message, kind] : [channel, message];
+    this.others.reporter.publishing();
     this.#options.peers.broadcast("publish", payload);
-    return this.#deliver(channel, message, kind);
+    const count = this.#deliver(channel, message, kind);
+    return count + this.others.subscribers.deliveries(kind, channel);
   }
 
   /** Returns what `publish` would, without sending anything. */
   countSubscribers(channel: string, kind: ChannelKind = "channel"): number {
-    return this.#visit(kind, channel);
+    return this.#visit(kind, channel) + this.others.subscribers.deliveries(kind, channel);
   }
 
   /**
@@ -211,10 +263,21 @@ export class Channels {
     if (kind === "pattern") this.#patterns.delete(name);
   }
 
+  /** Tells the other nodes that the subscribers of this name have changed. */
+  changed(kind: Kind, name: string): void {
+    const { reporter } = this.others;
+    if (this.#sharesCounts) reporter.changed(kind, name);
+    reporter.needed();
+  }
+
   #count(kind: Kind, name: string, { held }: Recipient, sign: 1 | -1): void {
     const bytes = sign * (SUBSCRIPTION_BYTES + name.length);
     this.#budget.usedBytes += bytes;
     held.bytes += bytes;
+    if (!SENTINEL_CHANNELS.has(name)) {
+      this.#subscriptions += sign;
+      this.changed(kind, name);
+    }
     if (kind !== "pattern") return;
     held.weight += sign * weightOf(name);
     this.census.stamp = undefined;

@@ -5,6 +5,7 @@ import { Frame, type Mailbox } from "./mailbox.ts";
 /** Shard channels are a second set of names, which no pattern matches. */
 export type ChannelKind = "channel" | "shard";
 export type Kind = ChannelKind | "pattern";
+export const KINDS = ["channel", "shard", "pattern"] as const;
 
 /** The letter that starts the commands and replies of each kind, as in SSUBSCRIBE or pmessage. */
 export const LETTERS = { channel: "", shard: "s", pattern: "p" } as const;

@@ -5,16 +5,16 @@ import type { Token } from "../../security/tokens.ts";
 import { copyOf } from "../resp/parser.ts";
 import { echoed, fail, joined, nil, type Protocol, type Reply } from "../resp/reply.ts";
 import { type Channels, channelPrefixOf, keyScopeOf, type Recipient } from "./channels.ts";
-import { type Kind, LETTERS } from "./envelope.ts";
+import { KINDS, type Kind, LETTERS } from "./envelope.ts";
 import type { Mailbox } from "./mailbox.ts";
 
 export const SUBSCRIPTIONS_MAX = 100_000;
-const KINDS = ["channel", "shard", "pattern"] as const;
 
 interface Owner {
   readonly protocol: Protocol;
   readonly token: Token | undefined;
   readonly ip: string;
+  readonly controls: { kill(): void };
   quits: boolean;
 }
 
@@ -29,6 +29,7 @@ export class Subscriber implements Recipient {
   readonly held = { bytes: 0, weight: 0 };
   prefix = "";
   keyScope = "";
+  sinceMs = 0;
   #channels: Channels;
   #token: Token | undefined;
 
@@ -54,6 +55,7 @@ export class Subscriber implements Recipient {
           fail(`A connection has at most ${SUBSCRIPTIONS_MAX} subscriptions; open another one.`);
         }
         this.#channels.checkRoom(kind, name, this);
+        if (this.count === 0) this.sinceMs = this.#channels.nowMs();
         const copy = copyOf(name);
         own.add(copy);
         this.#channels.add(kind, copy, this);
@@ -101,8 +103,10 @@ export class Subscriber implements Recipient {
     this.#token?.revoked.removeEventListener("abort", this.#revoked);
     token?.revoked.addEventListener("abort", this.#revoked);
     this.#token = token;
-    this.prefix = prefix;
     this.keyScope = keyScopeOf(token);
+    if (prefix === this.prefix) return;
+    this.prefix = prefix;
+    for (const pattern of this.names.pattern) this.#channels.changed("pattern", pattern);
   }
 
   close(): void {

@@ -19,10 +19,13 @@ const endOfTurn = () => new Promise((resolve) => setImmediate(resolve));
 /** The subscriptions of a node that has no peers. */
 function alone(pendingBytes = 64 * MIB, isJoining = false) {
   const peers: Peers = {
+    instance: "alone",
     isJoining,
     count: 0,
     isolation: undefined,
     broadcast() {},
+    tellEach() {},
+    watchLinks() {},
     serve() {},
     ask: async () => [],
     room: () => undefined,
@@ -59,7 +62,8 @@ function alone(pendingBytes = 64 * MIB, isJoining = false) {
       ledger: channels.deliveries,
       isListening: () => true,
     });
-    const client = { protocol: 2 as const, token: undefined, quits: false, ip: "::1" };
+    const controls = { kill: socket.terminate };
+    const client = { protocol: 2 as const, token: undefined, quits: false, ip: "::1", controls };
     const subscriber = new Subscriber(client, channels, mailbox);
     Array.from(subscriber.subscribe(kind, names));
     return { socket, mailbox, subscriber };

@@ -83,7 +83,7 @@ test.each(["csv", "tsv"] as const)("escaped rows of %s are imported unchanged", 
   expect(await read(`store.${form}`, content)).toEqual([...RISKY_ENTRIES]);
 });
 
-test("a row that is not escaped keeps its marks, as in the exports of earlier releases", async () => {
+test("a row that is not escaped keeps its marks, as in earlier exports", async () => {
   const entries = await read(
     "old.csv",
     "key,value,type\na,'7,text\nb,x;'=1\\x41,text\nc,''7,text\n",

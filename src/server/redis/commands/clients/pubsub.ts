@@ -19,9 +19,9 @@ import {
 import type { Client, Command, NamedCommand, NodeCommand } from "../../session/client.ts";
 import { atNode, inGroup } from "../toolkit/shapes.ts";
 import {
-  countLocalPatterns,
-  countLocalSubscribers,
-  listLocalChannels,
+  countKnownPatterns,
+  countKnownSubscribers,
+  listKnownChannels,
   publishInScript,
 } from "./script-pubsub.ts";
 
@@ -112,7 +112,7 @@ export const PUBSUB = inGroup("pubsub", {
   "pubsub|numpat": {
     summary: "Counts the distinct patterns that have subscribers.",
     since: "2.8.0",
-    ...asking(2, countPatterns, countLocalPatterns),
+    ...asking(2, countPatterns, countKnownPatterns),
   },
 });
 
@@ -141,7 +141,7 @@ function listing(kind: ChannelKind): Command {
   return asking(
     -2,
     (args, client) => listChannels(args, client, kind),
-    (args, script) => listLocalChannels(args, script, kind),
+    (args, script) => listKnownChannels(args, script, kind),
   );
 }
 
@@ -149,7 +149,7 @@ function counting(kind: ChannelKind): Command {
   return asking(
     -2,
     (args, client) => countSubscribers(args, client, kind),
-    (args, script) => countLocalSubscribers(args, script, kind),
+    (args, script) => countKnownSubscribers(args, script, kind),
   );
 }
 

@@ -1,4 +1,4 @@
-/** Pub/sub in a script, which can't wait for other nodes and sees only the leader's subscribers. */
+/** Pub/sub in a script, which can't wait for other nodes and uses what they last reported. */
 
 import { compileGlob } from "#base/keyspace/glob.ts";
 import { channelPrefixOf, checkChannel } from "../../pubsub/channels.ts";
@@ -17,23 +17,35 @@ export function publishInScript(
   return integer(script.publish(channel, message, kind));
 }
 
-export function listLocalChannels(args: Args, script: InScript, kind: ChannelKind): Reply {
+export function listKnownChannels(args: Args, script: InScript, kind: ChannelKind): Reply {
   return array(subscribed(kind, args, script).map(echoed));
 }
 
-export function countLocalSubscribers(
+export function countKnownSubscribers(
   [, , ...names]: Args,
   { server, token }: InScript,
   kind: ChannelKind,
 ): Reply {
   for (const name of names) checkChannel(name, token);
-  const local = server.channels.local[kind];
-  return array(names.flatMap((name) => [echoed(name), integer(local.get(name)?.size ?? 0)]));
+  const { local, others } = server.channels;
+  const countOf = (name: string) =>
+    (local[kind].get(name)?.size ?? 0) + others.subscribers.count(kind, name);
+  return array(names.flatMap((name) => [echoed(name), integer(countOf(name))]));
 }
 
-export function countLocalPatterns(args: Args, script: InScript): Reply {
-  const { size } = script.server.channels.local.pattern;
-  return integer(script.token?.prefix ? subscribed("pattern", args, script).length : size);
+export function countKnownPatterns(args: Args, script: InScript): Reply {
+  if (script.token?.prefix) return integer(subscribed("pattern", args, script).length);
+  return integer(namesOf("pattern", script).size);
+}
+
+function namesOf(kind: Kind, script: InScript): Set<string> {
+  const { local, others } = script.server.channels;
+  const names = new Set(local[kind].keys());
+  for (const name of others.subscribers.names(kind)) {
+    script.checkTime();
+    names.add(name);
+  }
+  return names;
 }
 
 function subscribed(kind: Kind, [, , pattern = "*"]: Args, script: InScript): string[] {
@@ -41,7 +53,7 @@ function subscribed(kind: Kind, [, , pattern = "*"]: Args, script: InScript): st
   channels.check([pattern]);
   const prefix = channelPrefixOf(script.token);
   const matches = compileGlob(pattern);
-  return [...channels.local[kind].keys()].filter((name) => {
+  return [...namesOf(kind, script)].filter((name) => {
     script.checkTime();
     return name.startsWith(prefix) && matches(name);
   });

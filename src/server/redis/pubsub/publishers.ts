@@ -1,0 +1,113 @@
+/** Notices that this node may have missed messages that other nodes have published. */
+import type { LinkEnd } from "#core/contracts/interfaces/peers.ts";
+import type { Activity, Status } from "./reports.ts";
+
+/**
+ * A node counts as failed after this many checks without a sign of it. Counting checks instead of
+ * seconds keeps a pause of this node from being blamed on the other.
+ */
+export const SILENT_CHECKS_MAX = 10;
+/** After its link has closed, a node has this many checks to return and say what was lost. */
+export const RETURN_CHECKS = 3;
+/** A link that closes after at most this many silent checks was working until then. */
+const WORKING_CHECKS = 2;
+/**
+ * Release 1.0.0-rc.2 sends no status, but closes a working link after 30 s without use. A link that
+ * ends sooner after a message, or stays open for longer, has failed.
+ */
+const UNUSED_CHECKS = { min: 25, max: 40 };
+/** The most processes to remember. Each restart makes a new one, so the oldest are forgotten. */
+const PUBLISHERS_MAX = 1_024;
+
+export interface PublishersParts {
+  nowMs(): number;
+  /** Messages that were published up to this time may be missing. */
+  missed(untilMs: number, reason: string): void;
+  /** The process is silent, or its link has closed. */
+  gone(from: string): void;
+}
+
+interface Publisher {
+  /** Undefined for a process that has never sent a status. */
+  activity: Activity | undefined;
+  silentChecks: number;
+  checksSinceMessage: number;
+  /** When its link closed, unless it has a new one. */
+  closedAtMs: number | undefined;
+  /** The last loss that it has reported. */
+  missedId: string | undefined;
+}
+
+export class Publishers {
+  readonly #parts: PublishersParts;
+  readonly #publishers = new Map<string, Publisher>();
+
+  constructor(parts: PublishersParts) {
+    this.#parts = parts;
+  }
+
+  heard(from: string): void {
+    const publisher = this.#publisher(from);
+    publisher.silentChecks = 0;
+    publisher.closedAtMs = undefined;
+  }
+
+  received(from: string): void {
+    this.#publisher(from).checksSinceMessage = 0;
+  }
+
+  reported(from: string, { activity, missed }: Status): void {
+    const publisher = this.#publisher(from);
+    publisher.activity = activity;
+    if (missed === undefined || missed.id === publisher.missedId) return;
+    publisher.missedId = missed.id;
+    this.#parts.missed(this.#parts.nowMs() - missed.ageMs, "messages were lost");
+  }
+
+  ended(from: string, how: LinkEnd): void {
+    const { nowMs, missed, gone } = this.#parts;
+    const publisher = this.#publisher(from);
+    const { activity, silentChecks, checksSinceMessage } = publisher;
+    const isBroken = how === "replaced" || checksSinceMessage < UNUSED_CHECKS.min;
+    if (how === "unread" || (activity === undefined && isBroken)) missed(nowMs(), "a link broke");
+    if (how === "replaced") return;
+    gone(from);
+    if (activity === "quiet" && silentChecks <= WORKING_CHECKS) publisher.activity = "idle";
+    publisher.closedAtMs = nowMs();
+    publisher.silentChecks = SILENT_CHECKS_MAX - RETURN_CHECKS;
+  }
+
+  /** Looks for nodes that have failed before they could say what was lost. Call it every second. */
+  check(): void {
+    const { nowMs, missed, gone } = this.#parts;
+    for (const [from, publisher] of this.#publishers) {
+      publisher.checksSinceMessage += 1;
+      if (++publisher.silentChecks !== patienceWith(publisher)) continue;
+      if (publisher.activity !== undefined) publisher.activity = "idle";
+      gone(from);
+      missed(publisher.closedAtMs ?? nowMs(), "a node has failed");
+    }
+  }
+
+  #publisher(from: string): Publisher {
+    const known = this.#publishers.get(from);
+    if (known !== undefined) return known;
+    if (this.#publishers.size >= PUBLISHERS_MAX) {
+      const [oldest] = this.#publishers.entries().filter(([, one]) => one.closedAtMs !== undefined);
+      if (oldest !== undefined) this.#publishers.delete(oldest[0]);
+    }
+    return this.#publishers.getOrInsert(from, {
+      activity: undefined,
+      silentChecks: 0,
+      checksSinceMessage: Number.POSITIVE_INFINITY,
+      closedAtMs: undefined,
+      missedId: undefined,
+    });
+  }
+}
+
+/** After how many silent checks the node counts as failed, if it is expected to send anything. */
+function patienceWith({ activity, closedAtMs }: Publisher): number | undefined {
+  if (activity === undefined) return closedAtMs === undefined ? UNUSED_CHECKS.max : undefined;
+  return activity === "idle" ? undefined : SILENT_CHECKS_MAX;
+}
