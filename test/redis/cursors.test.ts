@@ -48,6 +48,8 @@ describe("in a group", () => {
 
   beforeAll(async () => {
     pair = Object.values(await nodes.pair(credentials.access));
+    const status = () => nodes.ask(pair[0] as GroupNode, "GET /status", { as: "read" });
+    await waitUntil(async () => (await status()).body.upgraded, { what: "feature level 8" });
   });
 
   /** A connection to each node. The function returns them in turn. */
@@ -87,30 +89,28 @@ describe("in a group", () => {
     }
   });
 
-  test("a cursor that was cut still notices that its collection was rewritten", async () => {
+  test("a cursor that was cut continues after most of its collection was removed", async () => {
     using at = await dialBoth();
     const names = namesOf(1_000);
-    let incomplete = 0;
-    for (let round = 0; round < 12; round++) {
-      await addAll(at(0), "ZADD ranks", names, withScore);
-      const found = await scanAll(async (cursor, page) => {
-        if (page === 1) await at(page).ask("ZREMRANGEBYRANK ranks 0 699");
-        return at(page).ask(`ZSCAN ranks ${cursor} COUNT 500`);
-      }, KEPT_IN.int32);
-      if (!new Set(names.slice(700)).isSubsetOf(new Set(found))) incomplete += 1;
-    }
-    // The 32 bits miss one rewrite in 1,024.
-    expect(incomplete).toBeLessThanOrEqual(1);
+    await addAll(at(0), "ZADD ranks", names, withScore);
+    const found = await scanAll(async (cursor, page) => {
+      if (page === 1) await at(page).ask("ZREMRANGEBYRANK ranks 0 699");
+      return at(page).ask(`ZSCAN ranks ${cursor} COUNT 500`);
+    }, KEPT_IN.int32);
+    expectAllIn(found, names.slice(700));
   });
 
-  test("a scan with a cut cursor ends although each page finds a new copy", async () => {
+  test("a scan returns each member once although each page finds a new copy", async () => {
     using at = await dialBoth();
-    await addAll(at(0), "SADD copied", namesOf(26_000));
-    await scanAll(async (cursor, page) => {
+    const names = namesOf(26_000);
+    await addAll(at(0), "SADD copied", names);
+    const found = await scanAll(async (cursor, page) => {
       expect(page).toBeLessThan(10);
       await at(page).ask("SUNIONSTORE copied copied");
-      return at(page).ask(`SSCAN copied ${cursor} COUNT 1000`);
+      return at(page).ask(`SSCAN copied ${cursor} COUNT 9000`);
     }, KEPT_IN.int32);
+    expectAllIn(found, names);
+    expect(found.length).toBe(names.length);
     await at(0).ask("DEL copied");
   });
 

@@ -32,9 +32,9 @@ export class PendingMembers {
     this.#sequence = sequence;
   }
 
-  newId(type: CollectionType | "chunks"): string {
+  newId(type: CollectionType | "chunks", featureLevel?: number): string {
     const sequence = INJECTED_BUG === "collection-id-reused" ? 0 : this.#sequence;
-    return collectionId(type, sequence, this.#ids++);
+    return collectionId(type, sequence, this.#ids++, featureLevel);
   }
 
   record(prefix: string, change: CollectionMemberChange): void {

@@ -389,8 +389,9 @@ export class Collection {
   }
 
   #create(): void {
-    this.#id = this.view.types.pending.newId(this.type);
     const { type } = this;
+    const { pending, featureLevel } = this.view.types;
+    this.#id = pending.newId(type, featureLevel);
     if (hasIds(type)) this.#unpack();
     else this.#members = new PackedMembers("", 0, 0, packedOrderOf(type));
   }

@@ -19,7 +19,7 @@ import { sha256Text } from "#base/encoding/hash.ts";
 import { DESCRIPTORS, type Descriptor } from "#base/keyspace/collection-types.ts";
 import { INTERNAL_PREFIX } from "../keys/internal-keys.ts";
 import { GROUP_MARK } from "./group-records.ts";
-import { ID_LENGTH, toDigits } from "./metadata.ts";
+import { hasStableSlots, ID_LENGTH, toDigits } from "./metadata.ts";
 
 export interface CollectionMember {
   readonly name: string;
@@ -159,12 +159,14 @@ function hasValueLength(key: string): boolean {
 }
 
 /**
- * Returns the member's slot, a hash of the collection's ID and the name. The hash is FNV-1a
- * (Fowler, Noll, Vo; public domain). It is part of stored keys, so it must never change.
+ * Returns the member's slot, a hash of its name. In a collection from before feature level 8, the
+ * hash also covers the ID. The hash is FNV-1a (Fowler, Noll, Vo; public domain). It is part of
+ * stored keys, so it must never change.
  */
 export function slotOf(prefix: string, name: string): number {
   let hash = 0x811c9dc5;
-  for (let at = KIND_AT; at < PREFIX_LENGTH; at++) {
+  const hashedEnd = hasStableSlots(prefix, KIND_AT) ? KIND_AT : PREFIX_LENGTH;
+  for (let at = KIND_AT; at < hashedEnd; at++) {
     hash = Math.imul(hash ^ prefix.charCodeAt(at), 0x01000193);
   }
   for (let at = 0; at < name.length; at++) hash = Math.imul(hash ^ name.charCodeAt(at), 0x01000193);

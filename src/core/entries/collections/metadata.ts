@@ -71,14 +71,18 @@ export interface Metadata {
  * The ID has three base-64 digits for the index. The digits use only half of ASCII, so each digit
  * of the ID can carry one more bit by switching to the other half. Those bits hold the overflow of
  * a large index, which gives a batch 2²⁹ IDs of the same length.
+ *
+ * The highest bit of the sequence number, which no group reaches, is set for `hasStableSlots`.
  */
 export function collectionId(
   type: CollectionType | "chunks",
   sequence: number,
   index: number,
+  featureLevel = 0,
 ): string {
   const code = type === "chunks" ? CHUNKS_CODE : DESCRIPTORS[type].code;
-  const digits = toDigits(sequence, SEQUENCE_DIGITS) + toDigits(index, INDEX_DIGITS);
+  const mark = featureLevel >= 8 ? STABLE_BIT * BASE ** (SEQUENCE_DIGITS - 1) : 0;
+  const digits = toDigits(mark + sequence, SEQUENCE_DIGITS) + toDigits(index, INDEX_DIGITS);
   const excess = Math.floor(index / BASE ** INDEX_DIGITS);
   if (excess === 0) return code + digits;
   const moved = Array.from(digits, (digit, at) => {
@@ -86,6 +90,14 @@ export function collectionId(
     return String.fromCharCode(digit.charCodeAt(0) ^ (bit * BASE));
   });
   return code + moved.join("");
+}
+
+/**
+ * Whether the slots of this collection's members depend only on their names, and not on the ID that
+ * starts at `idAt`. That is so if the collection was created at feature level 8 or later.
+ */
+export function hasStableSlots(text: string, idAt = 0): boolean {
+  return ((text.charCodeAt(idAt + 1) - FIRST_DIGIT) & STABLE_BIT) !== 0;
 }
 
 export function formatMetadata(metadata: Metadata): string {
@@ -164,6 +176,8 @@ export function memoryOfMembers(value: string): number {
 
 const FIRST_DIGIT = 0x30;
 const BASE = 64;
+/** The bit for `hasStableSlots`, in the first digit of an ID. */
+const STABLE_BIT = BASE / 2;
 
 /** Writes a non-negative integer as printable characters that sort like the numbers. */
 export function toDigits(number: number, length: number): string {
