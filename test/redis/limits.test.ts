@@ -178,3 +178,12 @@ test("the node exits with a clear message if the port is in use", async () => {
   expect(stderr).toContain("choose another REDIS_PORT");
   expect(code).toBe(2);
 });
+
+test("XREADGROUP without COUNT delivers a long backlog whole", async () => {
+  using wire = dial(leader);
+  const fill = "for i = 1, 100001 do redis.call('XADD', KEYS[1], i, 'f', '') end";
+  await wire.oneByOne([["EVAL", fill, "1", "backlog"], "XGROUP CREATE backlog g 0"]);
+  const reply = await wire.ask("XREADGROUP GROUP g c NOACK STREAMS backlog >");
+  expect(reply.slice(0, 40)).toStartWith(`*1\r\n*2\r\n${bulk("backlog")}*100001\r\n`);
+  await wire.ask("DEL backlog");
+});

@@ -79,12 +79,15 @@ export class ConsumerGroup {
   }
 
   /** Returns up to `count` entries that were never delivered, and moves past them. */
-  takeNew(count: number): StreamEntry[] {
+  takeNew(count: number, willPend = false): StreamEntry[] {
     const { stream } = this;
     let { lastId, entriesRead } = this.position;
     if (compareIds(lastId, stream.lastId) >= 0) return [];
     const start = stream.countBelow(lastId, true);
-    const entries = stream.entries(start, Math.min(stream.length, start + count));
+    const end = Math.min(stream.length, start + count);
+    // A pending entry is two members. Refuse too many before the time is spent on reading them.
+    if (willPend) stream.view.work.expectWrites(2 * (end - start));
+    const entries = stream.entries(start, end);
     // The group's own count is unreliable if a trim or XDEL may have removed unread entries.
     if (start === 0) entriesRead = undefined;
     for (const { id } of entries) {

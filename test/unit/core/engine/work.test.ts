@@ -7,6 +7,7 @@ import { Work } from "#core/engine/work.ts";
 import { takeAllowanceMs } from "#server/redis/interpreter/allowance.ts";
 import { times } from "../../../redis/wire.ts";
 import { ManualLeader } from "./manual-leader.ts";
+import { operationsOf, RedisLeader, redisServer } from "./redis-leader.ts";
 import { ViewLeader, viewOf } from "./view-leader.ts";
 
 const ELEMENTS = times(4_000, String);
@@ -150,4 +151,14 @@ test("a request runs although checking its keys uses up the scheduler's slice", 
   const reading = leader.redis({ do: "get", key: "a" }, { do: "get", key: "b" });
   expect(leader.engine.busy).toBe(false);
   await reading;
+});
+
+test("an XREADGROUP beyond a limit delivers nothing, and asks for a COUNT", async () => {
+  const leader = new RedisLeader();
+  await leader.run("XGROUP CREATE jobs g 0 MKSTREAM");
+  for (let id = 1; id <= 300; id++) await leader.run(`XADD jobs ${id} f v`);
+  Object.assign(leader, { workBytesMax: 100_000 });
+  const all = operationsOf("XREADGROUP GROUP g c STREAMS jobs >", redisServer());
+  await expect(leader.finish(Promise.try(() => leader.redis(...all)))).rejects.toThrow("COUNT");
+  expect(await leader.run("XREADGROUP GROUP g c COUNT 1 STREAMS jobs >")).toContain("\n1-0\r");
 });

@@ -1,9 +1,11 @@
 /** Commands that manage consumer groups, and read from them. */
+import { refusal } from "#base/errors.ts";
+import { isTouchesTooMuch } from "#core/contracts/requests/transaction.ts";
 import { ConsumerGroup } from "#core/engine/types/consumer-group.ts";
 import type { View } from "#core/engine/view.ts";
 import { GROUP_NAME_BYTES_MAX } from "#core/entries/collections/group-records.ts";
 import { nextId, type StreamEntry, type StreamId } from "#core/entries/collections/stream-entry.ts";
-import { badSubcommand } from "../../resp/errors.ts";
+import { badSubcommand, exceedsLimit } from "../../resp/errors.ts";
 import type { Args } from "../../resp/parser.ts";
 import { fail, integer, OK, type Reply, ReplyError } from "../../resp/reply.ts";
 import type { Command, Session } from "../../session/client.ts";
@@ -14,11 +16,10 @@ import { byStream, parseRead } from "./stream-reads.ts";
 import { openStream, toId, toIdOrEnd } from "./streams.ts";
 
 /**
- * The most pending entries that one command drops or delivers. Each is stored as two collection
+ * The most pending entries that one command drops. Each is stored as two collection
  * members, and a request may write only so many.
  */
 const DROPPED_MAX = 450_000;
-const DELIVERED_MAX = 100_000;
 
 export const STREAM_GROUPS = inGroup("stream", {
   xgroup: {
@@ -175,7 +176,6 @@ function read(args: Args, session: Session, view: View): Reply {
   const reading = { ...parseRead(args, true), nowMs: view.timeOfDayMs };
   const { names, ids } = reading;
   toName(reading.consumer);
-  reading.count = Math.min(reading.count, DELIVERED_MAX);
   // All arguments are checked before anything is delivered. A key may be named twice.
   const groups = new Map<string, ConsumerGroup>();
   const sources = names.flatMap((name, at) => {
@@ -190,7 +190,7 @@ function read(args: Args, session: Session, view: View): Reply {
     return { name, group, after: ids[at] === ">" ? undefined : toId(ids[at]) };
   });
   const found = sources.flatMap(({ name, group, after }) => {
-    const entries = after ? deliverAgain(group, after, reading) : deliverNew(group, reading);
+    const entries = deliver(group, after, reading);
     const hasFound = entries.length > 0;
     if (hasFound && !after && reading.needsAck) group.setActive(reading.consumer, reading.nowMs);
     else group.setSeen(reading.consumer, reading.nowMs, hasFound);
@@ -199,9 +199,23 @@ function read(args: Args, session: Session, view: View): Reply {
   return byStream(found, session);
 }
 
+/** A short reply would look like the end of the stream, so a read is complete or refused. */
+function deliver(group: ConsumerGroup, after: StreamId | undefined, reading: Reading) {
+  try {
+    return after ? deliverAgain(group, after, reading) : deliverNew(group, reading);
+  } catch (error) {
+    // A request that lacks only memory for its reply is repeated with more.
+    if (!exceedsLimit(error) || isTouchesTooMuch(error)) throw error;
+    throw refusal(
+      "too_large",
+      "There are too many entries to deliver, so nothing was changed; read fewer with COUNT.",
+    );
+  }
+}
+
 function deliverNew(group: ConsumerGroup, reading: Reading): StreamEntry[] {
   const { consumer, count, needsAck, nowMs } = reading;
-  const entries = group.takeNew(count);
+  const entries = group.takeNew(count, needsAck);
   const delivery = { consumer, deliveredAtMs: nowMs, deliveries: 1 };
   if (needsAck) for (const { id } of entries) group.deliver(id, delivery);
   return entries;
