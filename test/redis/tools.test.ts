@@ -159,3 +159,19 @@ test("a script can call RANDOMKEY, INFO and PUBSUB", async () => {
   expect(await wire.ask(call("'PUBSUB', 'NUMSUB', 'sky'"))).toEndWith(bulk("sky") + ONE);
   expect(await wire.ask(call("'PUBSUB', 'CHANNELS', 's*'"))).toBe(encode("sky"));
 });
+
+test("OBJECT IDLETIME is refused for a key that exists", async () => {
+  using wire = dial(pair.follower);
+  const [, present, absent] = await wire.oneByOne([
+    "SET page html",
+    "OBJECT IDLETIME page",
+    "OBJECT IDLETIME none",
+  ]);
+  expect(present).toStartWith("-ERR kvnode keeps no access times; ");
+  expect(absent).toBe("$-1\r\n");
+});
+
+test("TIME differs between the commands of one millisecond", async () => {
+  using wire = dial(pair.leader);
+  expect(new Set(await wire.pipelined(times(100, () => "TIME"))).size).toBe(100);
+});

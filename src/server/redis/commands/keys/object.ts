@@ -23,6 +23,10 @@ const NO_FREQUENCY =
   "-ERR An LFU maxmemory policy is not selected, access frequency not tracked. kvnode uses LRU " +
   "in place of LFU; find frequently used keys with MONITOR.\r\n";
 
+const NO_IDLE_TIME =
+  "-ERR kvnode keeps no access times; to remove unused keys, give them a TTL that each use " +
+  "renews (GETEX or EXPIRE), or turn on LRU eviction.\r\n";
+
 export const OBJECT = inGroup("generic", {
   object: {
     summary: "Describes a key in the terms of Redis.",
@@ -44,12 +48,11 @@ export const OBJECT = inGroup("generic", {
     ...about(() => integer(1)),
   },
   "object|idletime": {
-    summary: "Returns 0 for a key that exists; kvnode keeps no access times.",
+    summary: "Fails for a key that exists, because access times are not kept.",
     syntax: "key",
     since: "2.2.3",
     keyFlags: ["RO"],
-    // There are no access times, and 0 keeps a tool that deletes idle keys from deleting any.
-    ...about(() => integer(0)),
+    ...about(() => NO_IDLE_TIME),
   },
   "object|freq": {
     summary: "Fails for a key that exists, because accesses are not counted.",

@@ -61,9 +61,18 @@ function wallClockMs(): number {
   return Date.now();
 }
 
+/** The last reply to TIME, in microseconds. */
+let lastTimeUs = 0;
+
+/**
+ * The wall clock has whole milliseconds, but rate limiters use the time as a unique member. So the
+ * replies within one millisecond count its microseconds up.
+ */
 function time(): Reply {
   const nowMs = wallClockMs();
-  return array([Math.floor(nowMs / 1_000), (nowMs % 1_000) * 1_000].map(String).map(bulk));
+  const isSameMs = Math.floor(lastTimeUs / 1_000) === nowMs;
+  lastTimeUs = isSameMs ? Math.min(lastTimeUs + 1, 1_000 * nowMs + 999) : 1_000 * nowMs;
+  return array([Math.floor(lastTimeUs / 1e6), lastTimeUs % 1e6].map(String).map(bulk));
 }
 
 type Fields = Readonly<Record<string, string | number>>;
