@@ -17,7 +17,7 @@ SET @a ab\xc3\xa9\xff|RANDOMKEY|TOUCH @a @b @a|GETRANGE @a 0 -1|GETRANGE @a 1 2|
 GETRANGE @a 3 1|GETRANGE @a -8 -9|GETRANGE @a -9 -8|GETRANGE @a 0 -9|GETRANGE @a 5 5|SUBSTR @a 0 1.0
 GETRANGE @a -9223372036854775808 9223372036854775807|INCRBY @b 123|GETRANGE @b 1 1|DEL @b
 SELECT 7|RANDOMKEY|SET @c 1|RANDOMKEY|GETRANGE @c 0 0|TOUCH @a|MEMORY USAGE @a|DEL @c|SELECT 0
-MULTI|RANDOMKEY|DEL @a|RANDOMKEY|SET @\xc3\xa9 1|RANDOMKEY|DEL @\xc3\xa9|SET @b 1|EXEC|DEL @b
+DEL @a
 HELLO 4|HELLO x|HELLO 2 x|AUTH x|AUTH default x|AUTH a b c|WAIT x 0|WAIT 0 -1|WAIT 0 x
 GET @a|GET|SET @a|SET @a 1 XX|SET @a 1 NX|SET @a 2 nx get|SET @a 3 XX GET|SET @a 1 NX XX|TYPE @a
 SET @a 1 EX|SET @a 1 EX 0|SET @a 1 PX x|SET @a 1 EX 9 PX 9|SET @a 1 EX 9 KEEPTTL|TYPE @b
@@ -40,21 +40,21 @@ MULTI|SET @a y|NOSUCH|GET @a|EXEC|MULTI|SET @a y|DISCARD|MULTI|EXEC x|EXEC|GET @
 WATCH @a @e|MULTI|GET @e|EXEC|WATCH @a|SET @a x|MULTI|DEL @a|EXEC|WATCH @e|SET @e 1|MULTI|EXEC
 SELECT -1|SELECT 16|CONFIG GET databases|SELECT 1|GET @a|SET @a one|MSET @b 1 @f 2|KEYS *|DBSIZE
 SELECT 15|DBSIZE|INCR @a|SCAN 0 COUNT 999|SELECT 0|GET @a|KEYS @f|SCAN 0 MATCH @f COUNT 999|DBSIZE
-MULTI|GET @a|SELECT 1|GET @a|DBSIZE|KEYS @g|SET @g 1|SELECT 99|DEL @f @b|SELECT 15|DBSIZE|EXEC
+MULTI|GET @a|SELECT 1|GET @a|SET @g 1|SELECT 99|DEL @f @b|SELECT 15|EXEC
 GET @a|WATCH @a|SELECT 1|SET @a two|MULTI|GET @a|EXEC|WATCH @a|SET @a 3|MULTI|SELECT 15|EXEC|GET @a
 MULTI|SELECT 15|DISCARD|GET @a|FLUSHDB x|FLUSHDB SYNC ASYNC|FLUSHALL x|FLUSHDB async|DBSIZE|GET @a
 SELECT 15|GET @a|FLUSHDB|KEYS *|SELECT 0|GET @a
-MULTI|DBSIZE|KEYS @c|SET @c 1|KEYS @c|DBSIZE|SCAN 0 MATCH @e COUNT 999|DEL @c @e|DBSIZE|INCR @c|EXEC
+MULTI|SET @c 1|DEL @c @e|INCR @c|EXEC
 SET @a v EX 5000|RENAME @a @b|TTL @b|RENAME @a @b|RENAME @b @b|RENAMENX @b @b|RENAMENX @b @a|GET @a
 COPY @a @a|COPY @a @b|COPY @a @b|COPY @a @b REPLACE|COPY @x @b|COPY @a @b x|COPY @a @b DB 99|TTL @b
 COPY @a @a DB 1|MOVE @a 1|MOVE @a 0|MOVE @b 1|MOVE @b x|SELECT 1|DEL @a @b|SELECT 0
 OBJECT|OBJECT x|OBJECT ENCODING|OBJECT ENCODING @x|OBJECT FREQ @x|OBJECT ENCODING @a
 OBJECT REFCOUNT @a|SET @x -7|OBJECT ENCODING @x
-SET @x ${"x".repeat(45)}|OBJECT ENCODING @x|OBJECT IDLETIME @x|DEL @x
+SET @x ${"x".repeat(45)}|OBJECT ENCODING @x|DEL @x|OBJECT IDLETIME @x
 SADD @x 1|OBJECT ENCODING @x|SADD @x a|OBJECT ENCODING @x|DEL @x|LPUSH @x a|OBJECT ENCODING @x
 DEL @x|HSET @x a 1|OBJECT ENCODING @x|HSET @x b ${"x".repeat(65)}|OBJECT ENCODING @x|DEL @x
 ZADD @x 1 a|OBJECT ENCODING @x|ZADD @x 1 ${"x".repeat(65)}|OBJECT ENCODING @x|DEL @x|XADD @x 1 a b
-OBJECT ENCODING @x|MULTI|SET @x 1 PXAT 1|GET @x|SET @x 1 NX PXAT 1|KEYS @x|EXEC|EXISTS @x
+OBJECT ENCODING @x|MULTI|SET @x 1 PXAT 1|GET @x|SET @x 1 NX PXAT 1|EXEC|EXISTS @x
 COMMAND LIST x|COMMAND LIST FILTERBY x y|COMMAND LIST FILTERBY MODULE x|CONFIG RESETSTAT x
 COMMAND LIST FILTERBY ACLCAT x|COMMAND LIST FILTERBY PATTERN CLIENT?SETN*
 SETRANGE @b 0 |GET @b
@@ -78,6 +78,14 @@ const CLEAN = "DEL @a @b @c @d @e @\xc3\xa9";
 
 export const SCRIPTED = linesOf(`${SCRIPT}|${CLEAN}`);
 
+/** Transactions that list keys, which a partitioned cluster refuses. */
+export const LISTINGS_IN_MULTI = linesOf(`
+SET @a 1|MULTI|RANDOMKEY|DEL @a|RANDOMKEY|SET @\xc3\xa9 1|RANDOMKEY|KEYS *|DEL @\xc3\xa9|EXEC
+SET @e 1|MULTI|SELECT 1|DBSIZE|KEYS @g|SET @g 1|SELECT 99|KEYS @g|DEL @g|SELECT 0|DBSIZE|EXEC
+MULTI|DBSIZE|KEYS @c|SET @c 1|KEYS @c|DBSIZE|SCAN 0 MATCH @e COUNT 999|DEL @c @e|DBSIZE|INCR @c|EXEC
+MULTI|SET @x 1 PXAT 1|KEYS @x|SCAN 0 TYPE string|DEL @c|SADD @c 1|SCAN 0 TYPE string|EXEC
+MULTI|SCAN x|SCAN 0 COUNT 0|SCAN 0 MATCH|DBSIZE|FLUSHALL|DBSIZE|KEYS *|RANDOMKEY|EXEC`);
+
 /** Raw input streams. Each uses its own connection, which the server closes. */
 export const STREAMS = [
   `\r\n  ECHO  "a\\x41\\n\\q"\nECHO 'it\\'s'\r\nECHO a"b c"\r\nECHO ""\nQUIT\n`,
@@ -87,7 +95,7 @@ export const STREAMS = [
 ];
 
 /** Generates commands whose replies do not depend on timing. */
-export function randomLines(seed: number, count: number): string[] {
+export function randomLines(seed: number, count: number, listsInMulti: boolean): string[] {
   const of = (words: string) => fc.constantFrom(...words.split("|"));
   const line = (...parts: fc.Arbitrary<string>[]) => fc.tuple(...parts).map((all) => all.join(" "));
   const some = (part: fc.Arbitrary<string>, between = " ") =>
@@ -114,9 +122,10 @@ export function randomLines(seed: number, count: number): string[] {
       fc.integer().map((number) => `${number}e${(number % 9) - 8}`),
     ),
   );
+  const queued = command.filter((one) => listsInMulti || !/^(DBSIZE|KEYS|SCAN)/.test(one));
   const block = fc.oneof(
     fc.array(command),
-    fc.tuple(fc.array(command), of("EXEC|EXEC|DISCARD")).map((all) => ["MULTI", ...all.flat()]),
+    fc.tuple(fc.array(queued), of("EXEC|EXEC|DISCARD")).map((all) => ["MULTI", ...all.flat()]),
     some(of("*|?|a|[|]|[^|a-c|c-a|-|\\"), "").map((glob) => [`KEYS @${glob}`]),
   );
   const lines = fc.sample(block, { seed, numRuns: count }).flat();

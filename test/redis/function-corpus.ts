@@ -61,6 +61,7 @@ export const FUNCTION_LINES: readonly Line[] = [
   ...["LIBRARYNAME o*", "LIBRARYNAME x", "LIBRARYNAME", "x"].map((it) => `FUNCTION LIST ${it}`),
   ...["KILL", "FLUSH x", "FLUSH SYNC x", "DELETE one", "DELETE"].map((it) => `FUNCTION ${it}`),
   ...["MULTI", load(libraryOf("One", { second: "return 2" }), "REPLACE"), "FCALL first 0"],
-  ...["FCALL second 0", load("x"), "FUNCTION DELETE One", "FCALL second 0", "EXEC"],
+  ...["FCALL second 0", load("x"), "FUNCTION LIST WITHCODE", "FUNCTION STATS"],
+  ...["FUNCTION LIST x", "FUNCTION DELETE One", "FCALL second 0", "FUNCTION LIST", "EXEC"],
   ...["FUNCTION DELETE One", "FUNCTION FLUSH ASYNC", "FUNCTION STATS"],
 ];

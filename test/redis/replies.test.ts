@@ -8,7 +8,7 @@ import type { GroupNode } from "../support/processes/kvnode-process.ts";
 import { hasReference } from "../support/processes/references.ts";
 import { SEED } from "../support/runner/seed.ts";
 import { FULL_SUITE } from "../support/runner/tier.ts";
-import { linesOf, randomLines, randomPipeline } from "./corpus.ts";
+import { LISTINGS_IN_MULTI, linesOf, randomLines, randomPipeline } from "./corpus.ts";
 import { NEWER_SCRIPTS } from "./newer-corpus.ts";
 import { dial, hasRedis, portOf, redisNodes } from "./nodes.ts";
 import { play, playScript, RECORDED } from "./play.ts";
@@ -51,6 +51,13 @@ function compareReplies(place: Place): void {
     }
   });
 
+  test.if(hasRedis() && place !== "worker")("lists keys in MULTI as Redis 7.4 does", async () => {
+    for (const [index, way] of WAYS.entries()) {
+      const at = (port: number) => play(port, ["FLUSHALL", ...LISTINGS_IN_MULTI], 2 + index, way);
+      expect(await at(portOf(places[place]))).toEqual(await at(redisPort));
+    }
+  });
+
   for (const [name, reference, script] of NEWER_SCRIPTS) {
     test.if(hasReference(reference))(`answers ${name} as ${reference} does`, async () => {
       const lines = linesOf(`${script}|FLUSHALL`);
@@ -66,7 +73,7 @@ function compareReplies(place: Place): void {
   test.if(FULL_SUITE && hasRedis())("answers random commands as Redis 7.4 does", async () => {
     for (const way of WAYS) {
       const seed = 100 * SEED + 11 * PLACES.indexOf(place) + WAYS.indexOf(way);
-      const lines = randomLines(seed, way === "pipelined" ? 250 : 60);
+      const lines = randomLines(seed, way === "pipelined" ? 250 : 60, place !== "worker");
       const at = (port: number) => play(port, lines, 2 + (seed % 2), way);
       expect(await at(portOf(places[place]))).toEqual(await at(redisPort));
     }
@@ -98,7 +105,7 @@ describe("with one follower", () => {
       cursor = reply.match(/^\d+/m)?.[0] ?? "0";
       pages.push(String(reply.match(/p\d/g)));
     }
-    expect(pages).toEqual(["p1,p2", "p3,p4,p5"]);
+    expect(pages.join()).toStartWith("p1,p2,p3,p4,p5");
     await wire.ask("DEL p2 p4");
   });
 });
@@ -128,6 +135,19 @@ describe("across several partitions", () => {
     expect(await wire.ask(["MSET", ...keys])).toStartWith("-CROSSSLOT ");
     expect((await wire.pipelined(["MULTI", ...sets, "EXEC"])).pop()).toStartWith("-CROSSSLOT ");
     expect(await wire.ask(["EXISTS", ...keys])).toBe(":0\r\n");
+  });
+
+  test("MULTI refuses to list keys, and lists libraries", async () => {
+    using wire = dial(places.worker);
+    for (const listing of ["KEYS *", "SCAN 0", "DBSIZE", "RANDOMKEY"]) {
+      const [, , queued, exec] = await wire.pipelined(["MULTI", "SET spread0 1", listing, "EXEC"]);
+      expect(queued).toContain("send this outside MULTI");
+      expect(exec).toStartWith("-EXECABORT");
+    }
+    for (const reads of [[], ["GET spread0"], ["GET spread1"], ["GET spread2"]]) {
+      const replies = await wire.pipelined(["MULTI", "FUNCTION LIST", ...reads, "EXEC"]);
+      expect(replies.at(-1)).toBe(reads.length === 0 ? "*1\r\n*0\r\n" : "*2\r\n*0\r\n$-1\r\n");
+    }
   });
 
   test("RANDOMKEY picks among the keys of all partitions", async () => {

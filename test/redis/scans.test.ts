@@ -1,9 +1,10 @@
-/** Expensive scans leave room for heartbeats and other clients. */
+/** Scans are complete, and expensive ones leave room for heartbeats and other clients. */
 import { expect, test } from "bun:test";
 import { Cursors } from "#server/redis/session/cursors.ts";
 import { byTier } from "../support/runner/tier.ts";
 import { load } from "./function-corpus.ts";
 import { dial, redisNodes } from "./nodes.ts";
+import { addAll, namesOf } from "./scanning.ts";
 import { bulk, OK, times, type Wire } from "./wire.ts";
 
 const { nodes } = redisNodes();
@@ -105,4 +106,47 @@ test("a scan returns the members that remain when most are removed at once", asy
     const rest = await wire.ask(`ZSCAN ranks ${first.split("\r\n")[2]} COUNT 999`);
     expect(new Set((first + rest).match(/kept\d+/g)).size).toBe(300);
   }
+});
+
+test("the listings of a MULTI show the same state as its reads, beside writes", async () => {
+  const { leader, follower } = await nodes.pair();
+  using writer = dial(leader);
+  await writer.ask("SET jobs 0");
+  let isReading = true;
+  async function write(): Promise<void> {
+    for (let job = 0; isReading; job++) {
+      await writer.pipelined(["MULTI", `SET job:${job} 1`, "INCR jobs", "EXEC"]);
+    }
+  }
+  const writing = write();
+  const lines = ["MULTI", "GET jobs", "DBSIZE", "KEYS job:*", "SCAN 0 MATCH job:* COUNT 99999"];
+  const counts = new Set<number>();
+  try {
+    for (const node of [leader, follower]) {
+      using reader = dial(node);
+      for (let round = 0; round < 30; round++) {
+        const reply = (await reader.pipelined([...lines, "EXEC"])).at(-1) ?? "";
+        const [, , jobs, size] = reply.split("\r\n");
+        expect(size).toBe(`:${Number(jobs) + 1}`);
+        expect(reply.match(/job:/g) ?? []).toHaveLength(2 * Number(jobs));
+        counts.add(Number(jobs));
+      }
+    }
+  } finally {
+    isReading = false;
+    await writing;
+  }
+  expect(counts.size).toBeGreaterThan(1);
+});
+
+test("a MULTI that would list more than a million keys applies nothing", async () => {
+  using wire = dial(await nodes.alone());
+  await addAll(wire, "MSET", namesOf(20_000), (name) => [name, "v"]);
+  const exec = async (listings: readonly string[]) =>
+    (await wire.pipelined(["MULTI", "INCR runs", ...listings, "EXEC"])).at(-1);
+  // Each of these counts with its COUNT, but starts at the last key.
+  const nearEnd = (await wire.ask("SCAN 0 COUNT 19999 TYPE none")).split("\r\n")[2];
+  const scans = times(49, () => `SCAN ${nearEnd} COUNT 20000`);
+  expect(await exec([...scans, "KEYS *none"])).toContain("send the command outside MULTI");
+  expect(await exec([...scans, "KEYS none*", "DBSIZE"])).toStartWith("*52\r\n:1\r\n");
 });

@@ -80,8 +80,14 @@ export class KeyListing {
   }
 
   count(prefix: string): number {
-    let count = this.size(prefix);
+    const count = this.visible(prefix);
     for (const key of this.#uncommitted ?? []) if (covers(prefix, key)) this.reveal(key);
+    return count;
+  }
+
+  /** Like `count`, but the request does not wait for uncommitted keys, so no reply may show it. */
+  visible(prefix: string): number {
+    let count = this.size(prefix);
     for (const key of this.#overwritten) if (covers(prefix, key)) count += 1;
     return count - this.#source.replica.ranks(rootOf(prefix)).countHidden(prefix);
   }

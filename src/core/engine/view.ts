@@ -274,7 +274,7 @@ export class View extends RequestTime {
   /** The type of a key from `listing`, without its value. Undefined if it does not exist. */
   listed(key: string): Pick<Item, "type"> | undefined {
     this.listing.reveal(key);
-    return this.live(this.#header(key, true));
+    return this.live(this.#header(key, false));
   }
 
   /**

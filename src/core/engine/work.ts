@@ -31,6 +31,12 @@ const LIMITS = {
   },
   members: { max: 1_000_000, does: "writes", of: "members", advice: "split it" },
   keys: { max: 1_000_000, does: "writes", of: "keys", advice: "split it" },
+  lists: {
+    max: 1_000_000,
+    does: "lists",
+    of: "keys",
+    advice: "start the pattern with a prefix, or send the command outside MULTI",
+  },
   passes: { max: 200_000_000, does: "examines", of: "members", advice: "split it" },
   scans: { max: 2 ** 31, does: "examines", of: "bytes", advice: "split it" },
 } as const;
@@ -100,6 +106,7 @@ export class Work {
   readonly #source: ReadSource;
   #membersWritten = 0;
   #keysWritten = 0;
+  #keysListed = 0;
   #membersChanged = 0;
   #scannedBytes = 0;
   #copiedBytes = 0;
@@ -203,6 +210,12 @@ export class Work {
   expectWrites(count: number): void {
     this.#check("members", this.#membersWritten + count);
     if (count > STEPS) this.checkMemory(0, count);
+  }
+
+  /** Counts the keys that a listing of MULTI is about to pass, whether they match or not. */
+  willList(count: number): void {
+    this.#keysListed += count;
+    this.#check("lists", this.#keysListed);
   }
 
   /** Counts the lookup of a member. `name` is its name or rank, or undefined if it is absent. */

@@ -29,8 +29,8 @@ function checkClusterUp(command: NamedCommand, { server }: Client): void {
   const why = server.discovery.clusterDown;
   if (why === undefined) return;
   if (command.kind === "node") {
-    const { keys, inMulti, planInMulti, publishes, typed } = command;
-    const usesData = keys !== undefined || inMulti === "lists" || planInMulti !== undefined;
+    const { keys, planInMulti, publishes, typed } = command;
+    const usesData = keys !== undefined || planInMulti !== undefined;
     if (!usesData && !publishes && typed !== "HELLO") return;
   }
   throw new ReplyError(`CLUSTERDOWN The cluster is down. This node ${why}; use another node.`);

@@ -7,6 +7,7 @@ import type { CalledScript, RedisCall } from "#core/contracts/requests/operation
 import { kindOf, runsScript } from "#core/contracts/requests/transaction.ts";
 import type { Interpreter } from "#core/engine/interpreter.ts";
 import type { Interpreted, View } from "#core/engine/view.ts";
+import { LISTING_SCRIPT } from "../commands/keys/multi-listing.ts";
 import { CALL_MARKS } from "../commands/scripting/functions.ts";
 import { commandOf } from "../commands/table/table.ts";
 import { findFunction, sourceOf } from "../functions/stored-libraries.ts";
@@ -116,6 +117,7 @@ function runLua(run: LuaRun, parts: InterpreterParts): Interpreted {
   const [keys, args] = [call.args.slice(1, keysEnd), call.args.slice(keysEnd)];
   try {
     const { protocol } = call;
+    if (script === LISTING_SCRIPT) return { reply: host.list(args, protocol), messages: undefined };
     const reply = scripts.lua.run({ script, called, keys, args, protocol, deadlineMs, host });
     if (call.script?.sendsSource && !called && !isCompileError(reply)) {
       scripts.cache.add(script, "eval", prefixOf(call.grant));
@@ -123,15 +125,19 @@ function runLua(run: LuaRun, parts: InterpreterParts): Interpreted {
     host.ended(reply);
     return { reply, messages: host.messages };
   } catch (error) {
-    throw error instanceof BudgetExceeded
-      ? scripts.stopped(script, error.budget, host.allowanceMs)
-      : error;
+    if (!(error instanceof BudgetExceeded)) throw error;
+    if (script !== LISTING_SCRIPT) throw scripts.stopped(script, error.budget, host.allowanceMs);
+    throw refusal(
+      "too_large",
+      "Listing the keys took too long, so nothing was changed; send the command outside MULTI.",
+    );
   } finally {
     tally.spentMs += runningMs() - startedAtMs - host.allowanceMs;
   }
 }
 
 function find({ sha, source, sendsSource }: CalledScript, { cache }: Scripts): Script {
+  if (sha === LISTING_SCRIPT.sha && !sendsSource) return LISTING_SCRIPT;
   // Recompute the hash of a source that another node has sent, because the script is compiled and
   // cached under that hash.
   if (source !== undefined) return sendsSource ? scriptOf(source) : { sha, source };

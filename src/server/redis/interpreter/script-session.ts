@@ -51,6 +51,7 @@ export class ScriptSession implements InScript, ScriptHost {
   readonly view: View;
   protocol: Protocol = 2;
   database: number;
+  isListing = false;
   /** Alternating channels and messages, to be published after the commit. */
   messages: string[] | undefined;
   /** The time that the script has earned beyond its deadline. */
@@ -92,6 +93,18 @@ export class ScriptSession implements InScript, ScriptHost {
       this.#error = bytes;
     }
     return bytes;
+  }
+
+  /** Runs a listing of MULTI. Unlike with `call`, the reply goes to the client as it is. */
+  list(args: string[], protocol: Protocol): string {
+    this.protocol = protocol;
+    this.isListing = true;
+    try {
+      return toBytes(this.#execute(this.#admit(args), args));
+    } catch (error) {
+      if (!failsOneCommand(error)) throw error;
+      return toBytes(errorReply(error));
+    }
   }
 
   /**

@@ -26,7 +26,6 @@ import { type Found, Keyspace } from "./keyspace.ts";
 import type { ConnectionOrigin } from "./origin.ts";
 import type { LeaderCommandParts, RedisParts } from "./parts.ts";
 import { ReplyRoom } from "./reply-memory.ts";
-import type { ExistenceChange, Rewind } from "./rewind.ts";
 
 /** The state shared by all connections of a node. */
 export interface Server extends RedisParts {
@@ -60,6 +59,8 @@ export interface NodeSession extends Session {
 export interface InScript extends NodeSession {
   database: number;
   readonly view: View;
+  /** Whether the command is a listing of MULTI, which only runs like a script's command. */
+  readonly isListing: boolean;
   /** Publishes the message after the commit, and returns the number of local subscribers. */
   publish(channel: string, message: string, kind: ChannelKind): number;
   /** The key after which a SCAN continues, or null at its start. */
@@ -79,8 +80,6 @@ export interface Plan {
   readonly item?: ((found: Found, session: Session) => Reply) | undefined;
   /** Called if the MULTI that contains the command fails. */
   failed?(error: unknown): void;
-  /** Returns the keys that the command has created or deleted, if its operations name none. */
-  readonly changesIn?: (results: readonly Found[]) => ExistenceChange[];
 }
 
 /** The kinds differ in where a command runs, and in what it can use there; see DESIGN.md. */
@@ -154,24 +153,24 @@ export interface ScriptCommand extends Signature {
   readonly prepare?: (args: Args, client: Client) => Promise<void> | undefined;
 }
 
-/** A command that runs at the client's node. In MULTI, it runs after the transaction is applied. */
+/**
+ * A command that runs at the client's node. In MULTI, it runs after the transaction is applied, so
+ * one that reads or writes the store needs a `planInMulti`.
+ */
 export interface NodeCommand extends Signature {
   readonly kind: "node";
-  readonly run: (args: Args, client: Client, rewind?: Rewind) => Reply | Promise<Reply>;
+  readonly run: (args: Args, client: Client) => Reply | Promise<Reply>;
   /** Throws if the client may not use these arguments. MULTI then does not queue the command. */
   readonly check?: (args: Args, client: Client) => void;
   /**
    * How MULTI treats the command. By default, the command is just queued.
    * - `immediate`: it runs at once instead.
    * - `selects`: it selects a database, so it also runs while EXEC plans the later commands.
-   * - `lists`: it lists keys, and gets a Rewind that hides the changes of later commands.
+   * - `lists`: it lists keys, and has a `planInMulti`.
    */
   readonly inMulti?: "immediate" | "selects" | "lists";
-  /**
-   * Returns a plan that makes the command a part of EXEC's transaction. `isListed` says whether an
-   * earlier command of the MULTI lists keys.
-   */
-  readonly planInMulti?: (args: Args, client: Client, isListed: boolean) => Plan;
+  /** Returns a plan that makes the command a part of EXEC's transaction. */
+  readonly planInMulti?: (args: Args, client: Client) => Plan;
   /** Runs the command's `call` operations, such as those of `planInMulti`, at the leader. */
   readonly evaluate?: (args: Args, session: NodeSession, view: View) => Reply;
   /** Runs at the start of EXEC. */

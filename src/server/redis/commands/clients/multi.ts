@@ -11,7 +11,6 @@ import type { Client, Command, NamedCommand, Plan, Queue } from "../../session/c
 import { refuseSize } from "../../session/input-limits.ts";
 import type { Found } from "../../session/keyspace.ts";
 import { report } from "../../session/monitor.ts";
-import { type ExistenceChange, Rewind, tested } from "../../session/rewind.ts";
 import { toKey } from "../toolkit/arguments.ts";
 import { argumentBytesOf, type Part, planOf, replyOrError, sharesOf } from "../toolkit/plans.ts";
 import { atNode, inGroup } from "../toolkit/shapes.ts";
@@ -107,7 +106,6 @@ async function watch(args: Args, client: Client): Promise<Reply> {
 }
 
 const NEVER_GIVEN = "0.0";
-const NO_CHANGES: readonly ExistenceChange[] = [];
 const NO_PLAN: Plan = { operations: [], reply: () => "" };
 
 type Steps = ReturnType<typeof stepsOf>;
@@ -133,7 +131,7 @@ async function execute(_: Args, client: Client): Promise<Reply> {
 export function partOfTransaction(commands: Queue["commands"], client: Client): Part {
   const steps = commands.map(({ command, args }) => {
     const plan = command.kind === "node" ? NO_PLAN : planOf(command, args, client);
-    return { command, args, plan, tests: undefined, operations: plan.operations };
+    return { command, args, plan, operations: plan.operations };
   });
   const queued = OK + QUEUED.repeat(steps.length);
   return {
@@ -155,21 +153,15 @@ async function finish(
   ran?: typeof report,
 ) {
   const shares = sharesOf(steps, results);
-  const changes = steps.map(
-    ({ plan, tests }, index) => (tests ?? plan).changesIn?.(shares[index] ?? []) ?? NO_CHANGES,
-  );
-  const rewind = new Rewind(changes.flat());
   const slice = client.slice(UNSTOPPABLE);
   const replies: Reply[] = [`*${steps.length}\r\n`];
   // Build the replies one after another. Both PUBLISH and building a script's reply send messages,
   // which must stay in order.
-  for (const [index, { command, args, plan, tests }] of steps.entries()) {
-    rewind.pass(changes[index] ?? []);
-    const share = shares[index] ?? [];
+  for (const [index, { command, args, plan }] of steps.entries()) {
     const runsHere = command.kind === "node" && command.planInMulti === undefined;
     const run = runsHere ? (command.runInMulti ?? command.run) : undefined;
-    if (run === undefined) replies.push(replyOrError(plan, tests?.ownOf(share) ?? share, client));
-    else replies.push(await Promise.try(run, args, client, rewind).catch(afterwards));
+    if (run === undefined) replies.push(replyOrError(plan, shares[index] ?? [], client));
+    else replies.push(await Promise.try(run, args, client).catch(afterwards));
     ran?.(command, args, client);
     client.server.counts.addReply(replies.at(-1) as Reply, command.typed);
     if (slice.over) await slice.next();
@@ -179,14 +171,11 @@ async function finish(
 
 function stepsOf({ commands }: Queue, client: Client) {
   const { database } = client;
-  let isListed = false;
   try {
     return commands.map(({ command, args }) => {
       madeProgress();
-      const plan = planOfQueued(command, args, client, isListed);
-      const tests = isListed && !plan.changesIn ? tested(plan.operations) : undefined;
-      isListed ||= command.kind === "node" && command.inMulti === "lists";
-      return { command, args, plan, tests, operations: (tests ?? plan).operations };
+      const plan = planOfQueued(command, args, client);
+      return { command, args, plan, operations: plan.operations };
     });
   } finally {
     // Undo the SELECTs that ran for planning. They run again, for good, if the transaction is
@@ -203,11 +192,11 @@ function afterwards(error: unknown): Reply {
 }
 
 /** Plans a queued command. One with invalid arguments gets an error reply; the others still run. */
-function planOfQueued(command: Command, args: Args, client: Client, isListed: boolean): Plan {
+function planOfQueued(command: Command, args: Args, client: Client): Plan {
   try {
     if (command.kind !== "node") return planOf(command, args, client);
     if (command.inMulti === "selects") command.run(args, client);
-    return command.planInMulti?.(args, client, isListed) ?? NO_PLAN;
+    return command.planInMulti?.(args, client) ?? NO_PLAN;
   } catch (error) {
     if (exceedsLimit(error)) throw error;
     return { operations: [], reply: () => errorReply(error) };

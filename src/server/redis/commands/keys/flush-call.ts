@@ -1,6 +1,5 @@
 /** The calls that carry a flush to a partition's leader, and what the leader does with them. */
 
-import { fromByteString } from "#base/encoding/utf8.ts";
 import { KvError, refusal } from "#base/errors.ts";
 import { flush } from "#core/engine/flush/flush.ts";
 import type { View } from "#core/engine/view.ts";
@@ -14,7 +13,7 @@ import type { Found } from "../../session/keyspace.ts";
 
 /** The options after the command's name in a flush call. */
 export const FLUSH_OPTIONS = {
-  /** Asks for the deleted keys, which an earlier listing in the MULTI must still show. */
+  /** Asks for the deleted keys. Only a node of 1.0.0-rc.2 does so, for a listing in its MULTI. */
   withKeys: "WITHKEYS",
   /**
    * Allows a flush mark, which hides the keys until a background sweep has deleted them. Two limits
@@ -33,9 +32,7 @@ export const FLUSH_OPTIONS = {
 const SWEEPING = "sweeping";
 const HIDDEN = "hidden";
 
-/**
- * Runs a flush at the leader. The result is for `isSweeping`, `mayReplyEarly` or `deletedKeysIn`.
- */
+/** Runs a flush at the leader. The result is for `isSweeping` or `mayReplyEarly`. */
 export function evaluateFlush(args: Args, session: Session, view: View): Reply {
   const [name = "", option, keysMax, earlyKeysMax] = args;
   if (option === FLUSH_OPTIONS.poll) {
@@ -76,10 +73,6 @@ export function isSweeping([found]: readonly Found[]): boolean {
 
 export function mayReplyEarly([found]: readonly Found[]): boolean {
   return found?.value === HIDDEN;
-}
-
-export function deletedKeysIn([found]: readonly Found[]): string[] {
-  return JSON.parse(fromByteString(found?.value ?? "") ?? "");
 }
 
 function databasesOf(name: string, { database }: Session): readonly number[] {

@@ -7,7 +7,7 @@ import { fail, OK, type Reply } from "../../resp/reply.ts";
 import type { Client, InScript, NodeSession, Plan } from "../../session/client.ts";
 import { callBy } from "../toolkit/plans.ts";
 import { atNode, inGroup } from "../toolkit/shapes.ts";
-import { deletedKeysIn, evaluateFlush as evaluate, FLUSH_OPTIONS } from "./flush-call.ts";
+import { evaluateFlush as evaluate } from "./flush-call.ts";
 import { PartitionFlush } from "./flush-partitions.ts";
 
 const FLUSH = atNode(-1, flush, { needs: "write", check, planInMulti, inScript, evaluate });
@@ -50,21 +50,19 @@ function check(_: Args, { queue, server }: Client): void {
   }
 }
 
-function planInMulti(typed: Args, client: Client, isListed: boolean): Plan {
+function planInMulti(typed: Args, client: Client): Plan {
   const name = nameIn(typed);
   const audit = auditOf(name, client);
   // The call needs a key, by which WAIT and later reads locate a write. Any allowed key will do.
   const key = client.token?.prefix || name;
-  const args = isListed ? [name, FLUSH_OPTIONS.withKeys] : [name];
   return {
-    operations: [callBy(client, { keys: [key], args, writes: true })],
+    operations: [callBy(client, { keys: [key], args: [name], writes: true })],
     reply() {
       audit();
       if (name === "FLUSHALL") void client.server.flushedAll?.();
       return OK;
     },
     failed: audit,
-    changesIn: (results) => deletedKeysIn(results).map((key) => ({ key, made: false })),
   };
 }
 

@@ -1,6 +1,6 @@
 /**
  * RANDOMKEY takes the key with a random rank, in a cluster within a random partition. If that finds
- * none, or is not possible (in MULTI), it uses a *descent* through listings of keys.
+ * none, it uses a *descent* through listings of keys.
  *
  * For the descent, the keys form a tree, with a branch for each next character. The descent lists
  * the branches below a prefix by seeking past each, and follows one at random, until a page is
@@ -17,13 +17,11 @@ import { storedPrefix } from "#core/entries/keys/internal-keys.ts";
 import type { Args } from "../../resp/parser.ts";
 import { fromBytes, isNil, keyBulk, nil, type Reply } from "../../resp/reply.ts";
 import type { Client, InScript, Session } from "../../session/client.ts";
-import type { Rewind } from "../../session/rewind.ts";
 import { callBy } from "../toolkit/plans.ts";
 import { atNode, inGroup } from "../toolkit/shapes.ts";
+import { LISTS_KEYS } from "./multi-listing.ts";
 import { listedPrefix } from "./script-listing.ts";
 
-/** The most extra keys requested for a page, to make up for those that a MULTI creates later. */
-const SKIPPED_MAX = 250;
 /** The most keys that one pick examines. If all have expired or are flushed, a fallback is used. */
 const TRIED_MAX = 100;
 
@@ -31,7 +29,7 @@ export const RANDOM_KEY = inGroup("generic", {
   randomkey: {
     summary: "Picks one of the database's keys.",
     since: "1.0.0",
-    ...atNode(1, randomKey, { inMulti: "lists", evaluate, inScript: pickInScript }),
+    ...atNode(1, randomKey, { ...LISTS_KEYS, evaluate, inScript: pickInScript }),
   },
 });
 
@@ -65,8 +63,7 @@ function pickInScript(_: Args, script: InScript): Reply {
  * Handles RANDOMKEY. A pick from the local replica returns synchronously, so that the replies to a
  * pipeline can share one socket write.
  */
-function randomKey(args: Args, client: Client, rewind?: Rewind): Reply | Promise<Reply> {
-  if (rewind !== undefined) return descend(client, rewind);
+function randomKey(args: Args, client: Client): Reply | Promise<Reply> {
   const orDescend = (picked: Reply) => (isNil(picked) ? descend(client) : picked);
   const pick = () => {
     const view = client.keyspace.viewHere([]);
@@ -84,32 +81,24 @@ async function pickAtLeader(args: Args, client: Client): Promise<Reply> {
   return fromBytes(found?.value ?? "");
 }
 
-async function descend(client: Client, rewind?: Rewind): Promise<Reply> {
+async function descend(client: Client): Promise<Reply> {
   const { database, protocol } = client;
   const slice = client.slice(client.whileOpen());
   // Yield first, so that only one descent starts in each turn, however many clients ask for one.
   await slice.next();
-  const { made, gone } = rewind?.changesIn(database) ?? {};
   const seek: Seek = async (prefix, from, limit) => {
     const keys: string[] = [];
     let after = from;
     do {
       if (slice.over) await slice.next();
-      // Inside MULTI, ask for extra keys, because those that later commands create are filtered out
-      // below.
-      const asked = limit + Math.min(made?.size ?? 0, SKIPPED_MAX);
-      const options = { prefix, after, limit: asked, values: false };
+      const options = { prefix, after, limit, values: false };
       const page = await client.keyspace.list(database, options);
-      for (const { key } of page.items) if (!made?.has(key)) keys.push(key);
+      for (const { key } of page.items) keys.push(key);
       after = page.next;
     } while (after !== null && keys.length < limit);
     return keys.slice(0, limit);
   };
-  const listed = await pickKey(seek, systemRandom);
-  // Inside MULTI, keys that later commands delete are already missing from the listing. They still
-  // existed when this command ran, so they are candidates too.
-  const candidates = (gone?.length ?? 0) + (listed === undefined ? 0 : 1);
-  const key = gone?.at(randomBelow(systemRandom, candidates)) ?? listed;
+  const key = await pickKey(seek, systemRandom);
   return key === undefined ? nil(protocol) : keyBulk(key);
 }
 

@@ -16,9 +16,9 @@ import {
   type Reply,
 } from "../../resp/reply.ts";
 import type { Client, InScript } from "../../session/client.ts";
-import type { Rewind } from "../../session/rewind.ts";
 import { toInteger } from "../toolkit/arguments.ts";
 import { atNode, inGroup, typeNameOf } from "../toolkit/shapes.ts";
+import { LISTS_KEYS } from "./multi-listing.ts";
 import { listedPrefix, walkInScript } from "./script-listing.ts";
 
 /** The most keys in one page, which takes well under one time slice. */
@@ -34,8 +34,6 @@ interface Range {
   readonly after: string | null;
   readonly limit: number;
   readonly type?: string | undefined;
-  /** Set inside MULTI, to hide the changes of the transaction's later commands. */
-  readonly rewind: Rewind | undefined;
 }
 
 const ALL = { pattern: "*", after: null, limit: Number.POSITIVE_INFINITY };
@@ -45,14 +43,14 @@ export const SCANS = inGroup("generic", {
     summary: "Lists keys in order, page by page.",
     syntax: "cursor [MATCH pattern] [COUNT count] [TYPE type]",
     since: "2.8.0",
-    ...atNode(-2, scan, { inMulti: "lists", inScript: scanInScript }),
+    ...atNode(-2, scan, { ...LISTS_KEYS, inScript: scanInScript }),
   },
   keys: {
     summary: "Lists the keys that match a glob, in one reply.",
     syntax: "pattern",
     since: "1.0.0",
     categories: ["keyspace", "dangerous"],
-    ...atNode(2, keys, { inMulti: "lists", inScript: keysInScript }),
+    ...atNode(2, keys, { ...LISTS_KEYS, inScript: keysInScript }),
   },
   dbsize: {
     summary: "Counts the database's keys.",
@@ -60,7 +58,7 @@ export const SCANS = inGroup("generic", {
     group: "server",
     fast: true,
     categories: ["keyspace"],
-    ...atNode(1, count, { inMulti: "lists", inScript: countInScript }),
+    ...atNode(1, count, { ...LISTS_KEYS, inScript: countInScript }),
   },
 });
 
@@ -92,35 +90,33 @@ export function scanOptionsOf(options: Args, of: "keys" | "fields" | "members") 
   return { pattern, limit, type, values };
 }
 
-async function scan(args: Args, client: Client, rewind?: Rewind): Promise<Reply> {
+async function scan(args: Args, client: Client): Promise<Reply> {
   const cursor = toCursor(args[1]);
   const { pattern, limit, type } = scanOptionsOf(args.slice(2), "keys");
   const { cursors } = client.server;
   const after = await cursors.find(cursor, client.token?.prefix);
-  const { next, parts } = await listKeys(client, { pattern, after, limit, rewind, type });
+  const { next, parts } = await listKeys(client, { pattern, after, limit, type });
   const onward = next === null ? 0 : cursors.after(next, client.token?.prefix);
   return joinedInSlices(["*2\r\n", bulk(String(onward)), ...parts], client.slice(UNSTOPPABLE));
 }
 
-async function keys([, pattern = ""]: Args, client: Client, rewind?: Rewind): Promise<Reply> {
-  const { parts } = await listKeys(client, { ...ALL, pattern, rewind });
+async function keys([, pattern = ""]: Args, client: Client): Promise<Reply> {
+  const { parts } = await listKeys(client, { ...ALL, pattern });
   return joinedInSlices(parts, client.slice(UNSTOPPABLE));
 }
 
-async function count(_: Args, client: Client, rewind?: Rewind): Promise<Reply> {
+async function count(_: Args, client: Client): Promise<Reply> {
   const { service } = client.server;
   const hasCount = service.partitioned === undefined && !client.token?.prefix;
   if (hasCount) await client.keyspace.untilCountable();
   if (!hasCount || service.countsHiddenKeys(client.database)) {
     let total = 0;
-    await walk(client, { ...ALL, rewind }, (page) => {
+    await walk(client, ALL, (page) => {
       total += page.length;
     });
     return integer(total);
   }
-  const added = rewind?.addedTo(client.database) ?? 0;
-  // The result could be negative, because other clients may have deleted the added keys since.
-  return integer(Math.max(0, service.databaseStats(client.database).keys - added));
+  return integer(service.databaseStats(client.database).keys);
 }
 
 /** Encodes an array reply page by page, because encoding a million keys at once takes too long. */
@@ -139,7 +135,7 @@ async function listKeys(client: Client, range: Range) {
  * key after which to continue.
  */
 async function walk(client: Client, range: Range, take: (page: readonly string[]) => void) {
-  const { pattern, rewind, type } = range;
+  const { pattern, type } = range;
   const { keyspace, database } = client;
   const signal = client.whileOpen();
   let slice = client.slice(signal);
@@ -148,7 +144,6 @@ async function walk(client: Client, range: Range, take: (page: readonly string[]
   const prefix = prefixOfGlob(pattern);
   const matches = compileKeyGlob(pattern);
   const step = pattern.length > SHORT_PATTERN ? 1 : PAGE_MAX;
-  const undo = rewind?.pagesAfter(database, { prefix, after: range.after });
   let { after } = range;
   for (let left = range.limit, pages = 0; ; pages++) {
     // One page is an ordinary read, and a longer walk is background work.
@@ -159,9 +154,8 @@ async function walk(client: Client, range: Range, take: (page: readonly string[]
     const listed = items.map(({ key }) => key);
     after = page.next;
     left -= page.items.length;
-    const all = undo?.(listed, after) ?? listed;
-    for (let from = 0; from === 0 || from < all.length; from += step) {
-      take(all.slice(from, from + step).filter(matches));
+    for (let from = 0; from === 0 || from < listed.length; from += step) {
+      take(listed.slice(from, from + step).filter(matches));
       if (slice.over) await slice.next();
     }
     if (after === null || left <= 0) return after;

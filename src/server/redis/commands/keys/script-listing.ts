@@ -1,4 +1,4 @@
-/** How a script lists keys: synchronously, and in its own view. */
+/** How a script or MULTI lists keys: synchronously, and in its own view. */
 
 import { compileKeyGlob, prefixOfGlob } from "#base/keyspace/glob.ts";
 import { clientKey, storedKey } from "#core/entries/keys/databases.ts";
@@ -30,11 +30,19 @@ export function walkInScript(
   const keys: string[] = [];
   let left = limit;
   const last = after === null ? "" : storedKey(script.database, after);
-  for (const key of view.listing.from(listedPrefix(script, prefixOfGlob(pattern)), last)) {
+  const prefix = listedPrefix(script, prefixOfGlob(pattern));
+  // The leader serves nobody else during the walk, so a long one is refused before it starts.
+  if (script.isListing) view.work.willList(Math.min(limit, view.listing.visible(prefix)));
+  for (const key of view.listing.from(prefix, last)) {
     if (key === last) continue;
     script.checkTime();
     view.work.foundKey(key);
-    if (matches(clientKey(key)) && view.listed(key)) keys.push(clientKey(key));
+    if (matches(clientKey(key)) && view.listed(key)) {
+      keys.push(clientKey(key));
+      view.work.membersHeld += 1;
+      view.work.touched(key.length);
+      view.work.checkTouched();
+    }
     if (--left === 0) return { keys, next: clientKey(key) };
   }
   return { keys, next: null };

@@ -75,12 +75,12 @@ export const FUNCTIONS = inGroup("scripting", {
     summary: "Describes the libraries.",
     syntax: "[LIBRARYNAME library-name-pattern] [WITHCODE]",
     since: "7.0.0",
-    ...atNode(-2, list),
+    ...reading(-2, listOf),
   },
   "function|stats": {
     summary: "Counts the libraries and their functions.",
     since: "7.0.0",
-    ...atNode(2, stats),
+    ...reading(2, () => ({ withCode: false, reply: stats })),
   },
   "function|kill": {
     summary: "Has nothing to stop, because a function ends when its budget is spent.",
@@ -151,7 +151,27 @@ function checkChange(args: Args, client: Client): void {
   }
 }
 
-async function list(args: Args, { server, protocol }: Client): Promise<Reply> {
+interface LibraryRead {
+  readonly withCode: boolean;
+  reply(all: readonly Library[], protocol: Protocol): Reply;
+}
+
+function reading(arity: number, readOf: (args: Args) => LibraryRead): Command {
+  async function run(args: Args, { server, protocol }: Client): Promise<Reply> {
+    const { withCode, reply } = readOf(args);
+    return reply(await server.libraries.list(0, withCode), protocol);
+  }
+  function planInMulti(args: Args): Plan {
+    const { withCode, reply } = readOf(args);
+    return {
+      operations: [callOfStep("list", withCode ? ["sources"] : [])],
+      reply: ([found], { protocol }) => reply(resultOf<"list">(found?.value).libraries, protocol),
+    };
+  }
+  return atNode(arity, run, { planInMulti });
+}
+
+function listOf(args: Args): LibraryRead {
   let withCode = false;
   let pattern: string | undefined;
   for (let at = 2; at < args.length; at++) {
@@ -162,9 +182,11 @@ async function list(args: Args, { server, protocol }: Client): Promise<Reply> {
     else pattern = args[++at] ?? fail("library name argument was not given");
   }
   const matches = compileGlob(pattern?.toLowerCase() ?? "*");
-  const all = await server.libraries.list(0, withCode);
-  const wanted = all.filter(({ name }) => matches(name.toLowerCase()));
-  return array(wanted.map((library) => describe(library, protocol)));
+  const reply: LibraryRead["reply"] = (all, protocol) => {
+    const wanted = all.filter(({ name }) => matches(name.toLowerCase()));
+    return array(wanted.map((library) => describe(library, protocol)));
+  };
+  return { withCode, reply };
 }
 
 function describe({ name, functions, source }: Library, protocol: Protocol): Reply {
@@ -183,8 +205,7 @@ function describe({ name, functions, source }: Library, protocol: Protocol): Rep
   });
 }
 
-async function stats(_: Args, { server, protocol }: Client): Promise<Reply> {
-  const all = await server.libraries.list(0, false);
+function stats(all: readonly Library[], protocol: Protocol): Reply {
   const LUA = map(protocol, {
     libraries_count: integer(all.length),
     functions_count: integer(all.reduce((sum, { functions }) => sum + functions.length, 0)),
