@@ -132,3 +132,14 @@ test("a backup restores every database into a cluster, where the commands take -
   expect(await run(worker, "export --db 6")).toBe('{"key":"i","value":2}\n');
   await expect(run(worker, "get k7 --db 16")).rejects.toThrow("from 0 to 15");
 });
+
+test("the listings of a MULTI cover only the keys of the token", async () => {
+  using admin = await dialAs("admin");
+  using app = await dialAs("app");
+  await admin.oneByOne(["FLUSHALL", "MSET app/a 1 secret 1"]);
+  const listings = ["DBSIZE", "KEYS *", "KEYS s*", "SCAN 0", "RANDOMKEY", "FUNCTION LIST"];
+  const alone = await app.oneByOne(listings);
+  expect(alone.join("")).not.toContain("secret");
+  const replies = await app.pipelined(["MULTI", ...listings, "EXEC"]);
+  expect(replies.at(-1)).toBe(`*6\r\n${alone.join("")}`);
+});

@@ -213,9 +213,10 @@ describe.skipIf(!hasRedis())("random commands get the replies of Redis", () => {
     const type = { ...(TYPES[name] as RandomCommands), names: names as Names };
     for (const [index, run] of RUNS.entries()) {
       const blocks = SCALE * run.blocks;
-      const lines = linesOf(type, 10 * SEED + index, blocks).map((one) =>
-        names === "long" ? one : one.replaceAll(LONG, "\xe9"),
-      );
+      const lines = linesOf(type, 10 * SEED + index, blocks)
+        .map((one) => (names === "long" ? one : one.replaceAll(LONG, "\xe9")))
+        // A partitioned cluster refuses KEYS in MULTI.
+        .map((one) => (run.place === "worker" ? one.replace(/^KEYS/, "EXISTS") : one));
       const expected = await play(await nodes.reference(type.reference), lines, run, type);
       const found = await play(portOf(places[run.place]), lines, run, type);
       // Every reply after the first difference would differ too.

@@ -76,7 +76,8 @@ function runScript(call: RedisCall, view: View, parts: InterpreterParts): Interp
   if (mark === CALL_MARKS.any || mark === CALL_MARKS.readOnly) {
     return runFunction(call, view, parts);
   }
-  const script = find(named, parts.server.scripts);
+  const isListing = named.sha === LISTING_SCRIPT.sha && !call.writes;
+  const script = isListing ? LISTING_SCRIPT : find(named, parts.server.scripts);
   if (hasFlag(script.source, "allow-oom")) view.work.startRemoval();
   return runLua({ call, writes: call.writes, view, script, called: undefined }, parts);
 }
@@ -137,7 +138,6 @@ function runLua(run: LuaRun, parts: InterpreterParts): Interpreted {
 }
 
 function find({ sha, source, sendsSource }: CalledScript, { cache }: Scripts): Script {
-  if (sha === LISTING_SCRIPT.sha && !sendsSource) return LISTING_SCRIPT;
   // Recompute the hash of a source that another node has sent, because the script is compiled and
   // cached under that hash.
   if (source !== undefined) return sendsSource ? scriptOf(source) : { sha, source };
