@@ -99,7 +99,8 @@ export function membersThatDiffer(
   return (
     `${named("ADDRESS")} and ${named("FOLLOWERS")} ${differences.join(" and ")}. This is ` +
     `ignored, because a group keeps its stored members: ${stored.join(", ")}. Start its nodes ` +
-    `at these addresses${orMove}; to add or remove one, use kvnode member.`
+    `at these addresses${orMove}; to add or remove one, use kvnode member. If you meant to ` +
+    `create a separate group, give each of its nodes another ${named("DATA_DIR")}.`
   );
 }
 
