@@ -148,7 +148,8 @@ async function gradeOne(
   const { report, error } = await runGrade(folder, options, signal);
   if (options.json) printJson(report);
   else if (report.verdict !== "untested") printGrade(report);
-  if (options.report !== undefined) await saveAs(options.report, [Buffer.from(reportOf(report))]);
+  if (options.report !== undefined)
+    await saveAs(options.report, [Buffer.from(reportOf(report))], 0o666);
   if (report.verdict === "untested") throw error;
   return EXIT_CODES[report.verdict];
 }

@@ -126,7 +126,7 @@ async function prove(options: ProveOptions): Promise<void> {
   );
   show(trial);
   if (options.report !== undefined)
-    await saveAs(options.report, [Buffer.from(trialReportOf(trial))]);
+    await saveAs(options.report, [Buffer.from(trialReportOf(trial))], 0o666);
   conclude(trial, stopped.signal);
 }
 

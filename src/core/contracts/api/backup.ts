@@ -23,7 +23,7 @@
  * value, it sends spaces: after `{"in":`, or at the end of another line that is not a reset.
  *
  * If the backup was read from a leader, each "ends" is preceded by "unixMs", the same expiry as a
- * Unix time, as PEXPIRETIME shows it. Only an export to an RDB file uses that field.
+ * Unix time, as PEXPIRETIME shows it. Without that field, the expiry is "made" plus "ends".
  *
  * Members come in any order, before or after their key, and list elements have a "position".
  * Members of an ID that no key has at the end are ignored.
@@ -59,7 +59,7 @@ export function isReplacingLine(line: string): boolean {
 export interface BackupHead {
   readonly kvnode: "backup";
   readonly format: number;
-  /** The start time by the node's clock, for information only. */
+  /** The start time by the node's clock. */
   readonly made: string;
   /** The backup was read without a leader, so it may lack acknowledged writes. */
   readonly stale?: true;

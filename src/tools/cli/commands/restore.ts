@@ -15,15 +15,16 @@ import { addClientOptions, type ClientOptions, clientOf } from "../options/clien
 import { BackupCollections, type Numbered } from "../transfer/backup-collections.ts";
 import {
   BackupCheck,
-  type BackupEntry,
   countsOf,
+  type Ending,
+  expiryIn,
   readBackupEntry,
-  ttlAt,
   withLibraries,
 } from "../transfer/backup-format.ts";
 import { BackupSource } from "../transfer/backup-source.ts";
 import { type BulkOperation, BulkWriter } from "../transfer/bulk-writer.ts";
 import { PARTIAL_WARNING } from "../transfer/download.ts";
+import type { Expiring } from "../transfer/expiry.ts";
 import { loadLibraries } from "../transfer/libraries.ts";
 import { deleteOperation, putOperation } from "../transfer/operations.ts";
 
@@ -37,8 +38,8 @@ export function addRestore(program: Command): void {
     .summary("restore a backup into an empty group or cluster")
     .description(
       "Writes a backup into a running group or cluster that has no keys. The whole backup is " +
-        "checked before anything is written. Keys get the TTL that they had left at the time of " +
-        "the backup, and new versions.",
+        "checked before anything is written. Keys get new versions, and expire at the same " +
+        "time as the originals, so keys whose time has passed are left out.",
     )
     .argument("<file>", "the backup (plain, gzip or zstd), or - for standard input")
     .option("--verify", "only check the backup; needs no node and no token")
@@ -83,8 +84,9 @@ async function restore(file: string, options: RestoreOptions): Promise<void> {
     const problem = `No key was restored, because the function library ${name} was not loaded.`;
     throw new CommandError(`${problem} ${message}`, exitCode);
   }
-  const entries = await writeAll(client, source, end);
-  if (options.json) printJson({ file, entries, libraries });
+  const { entries, expired } = await writeAll(client, source, check);
+  if (expired > 0) printNote(`Left out ${count(expired, "expired entry", "expired entries")}.`);
+  if (options.json) printJson({ file, entries, expired: expired || undefined, libraries });
   else printNote(`Restored ${count(entries, "entry", "entries")}${withLibraries(check)}.`);
 }
 
@@ -101,13 +103,17 @@ async function refuseUnlessEmpty(client: NodeClient): Promise<void> {
   if (!reply.ok) throw refusal(reply);
 }
 
-/** Resolves with the number of entries written. */
-async function writeAll(client: NodeClient, source: BackupSource, end: BackupEnd): Promise<number> {
-  const writer = await BulkWriter.at(client, { distinct: false, isSnapshot: true });
+/** Resolves with the numbers of entries that were written, and that had expired. */
+async function writeAll(client: NodeClient, source: BackupSource, check: BackupCheck) {
+  const writer = await BulkWriter.at(client, { distinct: false });
+  const [times, startMs] = [check.times(), writer.nowMs];
+  const expiryOf = (ending: Ending) => expiryIn(times, ending, startMs);
+  let expired = 0;
   try {
-    for await (const operation of operationsIn(source, end)) await writer.add(operation);
+    const operations = operationsIn(source, check.end(), { expiryOf, onExpired: () => expired++ });
+    for await (const operation of operations) await writer.add(operation);
     await writer.end();
-    return writer.written;
+    return { entries: writer.written, expired };
   } catch (error) {
     if (!(error instanceof CommandError)) throw error;
     if (writer.written === 0 && error.exitCode !== EXIT.indeterminate) throw error;
@@ -121,8 +127,12 @@ async function writeAll(client: NodeClient, source: BackupSource, end: BackupEnd
   }
 }
 
-async function* operationsIn(source: BackupSource, end: BackupEnd): AsyncGenerator<BulkOperation> {
-  const collections = new BackupCollections(end.moment);
+async function* operationsIn(
+  source: BackupSource,
+  end: BackupEnd,
+  { expiryOf, onExpired }: { expiryOf(ending: Ending): Expiring | null; onExpired(): void },
+): AsyncGenerator<BulkOperation> {
+  const collections = new BackupCollections(expiryOf);
   // Skip the planning pass if the backup can't contain collections. Every collection has a line
   // that starts with "db" or "keyBase64", and the trailer counts those lines in `others`.
   if (end.others) await collections.plan(linesIn(source, end, "Finding the collections"));
@@ -133,7 +143,15 @@ async function* operationsIn(source: BackupSource, end: BackupEnd): AsyncGenerat
       continue;
     }
     const entry = readBackupEntry(line);
-    if (!collections.has(entry)) yield operationOf(entry, end.moment);
+    if (collections.has(entry)) continue;
+    const { db, key, value, raw } = entry;
+    const expiry = expiryOf(entry);
+    if (expiry === null) {
+      onExpired();
+      // An earlier line may have put the key.
+      yield { ...deleteOperation({ db, key }), continues: true };
+    } else if (value === undefined) yield deleteOperation({ db, key });
+    else yield putOperation({ db, key, value, ...(raw && { raw }), ...expiry });
   }
   yield* collections.end();
 }
@@ -177,15 +195,4 @@ async function* unchanged(source: BackupSource, end: BackupEnd): AsyncGenerator<
   if (check.end().sha256 !== end.sha256) {
     throw new UsageError(`${source.name} changed while it was read.`);
   }
-}
-
-/**
- * Returns the put or delete for a line. A key that had expired by the time of the backup is
- * deleted, because an earlier line may have put it.
- */
-function operationOf(entry: BackupEntry, momentMs: number): BulkOperation {
-  const { db, key, value } = entry;
-  const expiry = ttlAt(momentMs, entry);
-  if (value === undefined || expiry === null) return deleteOperation({ db, key });
-  return putOperation({ db, key, value, ...(entry.raw && { raw: true }), ...expiry });
 }

@@ -12,6 +12,7 @@ import { readDuration, readMs } from "#base/text/duration.ts";
 import { checkKey, keyOfBytes } from "#core/contracts/requests/keys.ts";
 import { TTL_MS_MAX, TTL_YEARS_MAX } from "#core/contracts/requests/transaction.ts";
 import { selectedDatabase } from "../nodes/database.ts";
+import { readUntil, UNTIL } from "../transfer/expiry.ts";
 import { largestMemberOf, valueBytesOf } from "../transfer/operations.ts";
 import type { ByteFile } from "./byte-file.ts";
 import { type FileEntry, quote, WrongFile } from "./input-file.ts";
@@ -30,6 +31,8 @@ export class CheckedEntries implements Iterable<FileEntry> {
   readonly #list = emptyList<FileEntry>();
   readonly databases = new Set<number>();
   largest: Largest | undefined;
+  /** How many entries were left out, because their time has passed. */
+  expired = 0;
 
   constructor(text: ByteFile, scratch: Scratch) {
     this.#text = text;
@@ -41,16 +44,23 @@ export class CheckedEntries implements Iterable<FileEntry> {
   }
 
   /** The value must be valid JSON. Throws WrongFile for an entry that no node would accept. */
-  add(entry: FileEntry): void {
+  add(written: FileEntry): void {
+    const expiresAtMs = readUntil(written.ttl);
+    const entry = expiresAtMs === undefined ? written : { ...written, ttl: undefined, expiresAtMs };
     const { db = selectedDatabase(), key, value, raw, ttl, collection, at } = entry;
     const problem =
       (entry.isBinary ? undefined : keyProblem(key)) ??
       (ttl === undefined ? undefined : ttlProblem(ttl)) ??
       (raw ? base64Problem(value) : jsonProblem(value));
     if (problem !== undefined) throw new WrongFile(`${problem}.`, at);
+    this.#scratch.addName("keys", bytesOfKey(key), db, at);
+    const hasNoFields = collection?.type === "hash" && collection.members.length === 0;
+    if (hasNoFields || (expiresAtMs !== undefined && expiresAtMs <= Date.now())) {
+      this.expired += 1;
+      return;
+    }
     this.databases.add(db);
     this.#measure(entry);
-    this.#scratch.addName("keys", bytesOfKey(key), db, at);
     const bytes = ENTRY_BYTES + key.length + value.length + (collection?.members.tailBytes ?? 0);
     this.#scratch.push(this.#list, entry, bytes);
   }
@@ -95,6 +105,9 @@ export function withTtlUnit(ttl: string): string {
 
 /** Why nodes would reject this result of `withTtlUnit`; undefined if they accept it. */
 export function ttlProblem(ttl: string): string | undefined {
+  if (ttl.startsWith(UNTIL)) {
+    return `the ttl ${quote(ttl)} is not a time with a zone; write ${UNTIL}2030-01-31T12:00:00Z`;
+  }
   const ms = readMs(ttl) ?? 0;
   if (ms > TTL_MS_MAX) {
     const limit = `${TTL_YEARS_MAX} years`;

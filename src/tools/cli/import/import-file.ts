@@ -2,8 +2,9 @@
 import { CommandError } from "#base/process/exit-code.ts";
 import { list } from "#base/text/words.ts";
 import { nameOfInput } from "../io/input.ts";
-import { Progress, printNote } from "../io/output.ts";
+import { count, Progress, printNote } from "../io/output.ts";
 import { type BulkOperation, type BulkWriter, TooLargeError } from "../transfer/bulk-writer.ts";
+import { ttlLeftOf } from "../transfer/expiry.ts";
 import {
   deleteOperation,
   loadOperation,
@@ -38,13 +39,14 @@ export async function importFile(input: TextInput, options: FileImportOptions) {
     cleanup,
   );
   for (const note of notes) printNote(note);
+  if (entries.expired > 0) printNote(`Left out ${count(entries.expired, "expired key")}.`);
   const used = [...entries.databases];
   if (used.some((db) => db !== 0)) {
     const names = list(used.sort((a, b) => a - b).map(String), used.length);
     printNote(`The keys go to ${used.length === 1 ? "database" : "databases"} ${names}.`);
   }
   const outcome = { entries: entries.length, skipped, json: options.json };
-  const writer = await writerFor(options, { isSnapshot: true });
+  const writer = await writerFor(options);
   if (libraries.size > 0) await importLibraries(libraries, options);
   if (writer === undefined) return printPreview(previewOf(entries), outcome);
   const progress = new Progress(entries.length);
@@ -112,7 +114,8 @@ function isChunk({ members }: BulkOperation, { collection }: FileEntry): boolean
 function previewOf(entries: CheckedEntries): PreviewEntry[] {
   const first: PreviewEntry[] = [];
   let bytes = 0;
-  for (const { collection, ...entry } of entries) {
+  for (const { collection, ...stored } of entries) {
+    const entry = { ...stored, ...ttlLeftOf(stored) };
     const size = collection?.members.length ?? 0;
     first.push(collection ? { ...entry, collection: { ...collection, members: [] }, size } : entry);
     bytes += entry.value.length;

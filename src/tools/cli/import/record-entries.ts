@@ -18,6 +18,7 @@ import {
   historyFromJson,
   readHistory,
 } from "#core/entries/collections/stream-history.ts";
+import { readUntil, withExpiry } from "../transfer/expiry.ts";
 import type { Contents } from "../transfer/operations.ts";
 import { ttlProblem, withTtlUnit } from "./check-entries.ts";
 import { addLibrary } from "./file-libraries.ts";
@@ -185,14 +186,14 @@ function readContents(
   const listed = fieldOf(record, "members");
   const isArray = Array.isArray(listed);
   const found = record.members ?? (isArray ? listed : []);
-  const { members, highest } = readMembers(found, { type, scratch, at: record.at });
+  const { members, length, highest } = readMembers(found, { type, scratch, at: record.at });
   const size = fieldOf(record, "size");
-  const isPart = size !== null && size !== (isArray ? members.length : undefined);
+  const isPart = size !== null && size !== (isArray ? length : undefined);
   if (isPart || fieldOf(record, "next") !== null || record.fields.has("groups")) {
     throw fail(`this ${type} lacks members; import the output of ${kvnode("export")} instead.`);
   }
   if (!isArray) throw fail('expected an array in the field "members".');
-  if (members.length === 0 && !hasIds(type)) {
+  if (length === 0 && !hasIds(type)) {
     throw fail(`a ${type} can't be empty; to delete the key, use "deleted": true.`);
   }
   const history = readHistory(record.fields);
@@ -204,8 +205,9 @@ function readContents(
 }
 
 /**
- * Validates and keeps the members of the collection at the offset `at`. `highest` is the highest
- * member name (for a stream, its highest ID); the records of consumer groups do not count.
+ * Validates the members of the collection at the offset `at`, and keeps those that have not
+ * expired. `length` counts all. `highest` is the highest member name (for a stream, its highest
+ * ID); the records of consumer groups do not count.
  */
 function readMembers(
   listed: Iterable<unknown>,
@@ -216,10 +218,14 @@ function readMembers(
   const groupsAndConsumers = new Set<string>();
   const parents = new Map<string | undefined, number>();
   let highest = "";
-  for (const json of listed) {
+  let number = 0;
+  for (const written of listed) {
+    number += 1;
+    const { json, expiresAtMs } = splitExpiry(type, written);
     const text = JSON.stringify(json);
-    scratch.push(members, text, text.length);
-    const number = members.length;
+    if (expiresAtMs === undefined || expiresAtMs > Date.now()) {
+      scratch.push(members, withExpiry(text, expiresAtMs), text.length);
+    }
     const member = memberFromJson(type, json);
     // Refuse a score that overflows to Infinity, because JSON.stringify turns it into null.
     const isHuge = Math.abs((json as { score?: number } | null)?.score ?? 0) === Infinity;
@@ -242,7 +248,15 @@ function readMembers(
     if (parent === undefined || groupsAndConsumers.has(parent)) continue;
     throw fail(`member ${number} names a group or consumer that is not a member; add it.`);
   }
-  return { members, highest };
+  return { members, length: number, highest };
+}
+
+/** Takes the `ttl` out of a hash's field if it is a time, and not a duration. */
+function splitExpiry(type: CollectionType, member: unknown) {
+  const expiresAtMs = type === "hash" ? readUntil(Object(member).ttl) : undefined;
+  if (expiresAtMs === undefined) return { json: member, expiresAtMs };
+  const { ttl: _, ...json } = member as Record<string, unknown>;
+  return { json, expiresAtMs };
 }
 
 /** `keyBase64` takes precedence over `key`, which is then only a printable form. */

@@ -19,16 +19,11 @@ export function isDryRunWithoutNode({ dryRun = false, hasNode = false }: WriterO
 }
 
 /** Undefined for a dry run that has no node to check the entries. */
-export async function writerFor(
-  options: WriterOptions,
-  { isSnapshot = false } = {},
-): Promise<BulkWriter | undefined> {
+export async function writerFor(options: WriterOptions): Promise<BulkWriter | undefined> {
   if (isDryRunWithoutNode(options)) return undefined;
   const { dryRun } = options;
-  return BulkWriter.at(clientOf(options), { distinct: true, dryRun, isSnapshot }).catch(
-    (error: Error) => {
-      if (!dryRun) throw error;
-      return void printNote(`The node's limits were not checked. ${error.message}`);
-    },
-  );
+  return BulkWriter.at(clientOf(options), { distinct: true, dryRun }).catch((error: Error) => {
+    if (!dryRun) throw error;
+    return void printNote(`The node's limits were not checked. ${error.message}`);
+  });
 }

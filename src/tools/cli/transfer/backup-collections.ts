@@ -1,7 +1,7 @@
 /**
  * Restores the collections of a backup. A member's line does not show which key the member finally
  * belongs to, or whether a later line removes it. So a first pass over the backup records each
- * collection, and the members that were removed or expired while the backup was being made.
+ * collection, and the members that have expired, or were removed while the backup was being made.
  */
 
 import { isMemberLine } from "#core/contracts/api/backup.ts";
@@ -13,19 +13,19 @@ import {
   type BackupCollection,
   type BackupEntry,
   type BackupMember,
+  type Ending,
   hasLinesInOrder,
   readBackupEntry,
   readBackupMember,
-  ttlAt,
 } from "./backup-format.ts";
 import type { BulkOperation } from "./bulk-writer.ts";
-import { type CollectionKey, loadOperation, withTtl } from "./operations.ts";
+import { type Expiring, parseMember, withExpiry } from "./expiry.ts";
+import { type CollectionKey, loadOperation } from "./operations.ts";
 
 /** Hashes and sets with more members than this have no defined order, so they need no sorting. */
 const ORDERED_MEMBERS_MAX = 128;
 
-interface Planned extends CollectionKey, BackupCollection {
-  readonly ttl?: string;
+interface Planned extends CollectionKey, BackupCollection, Expiring {
   isStarted: boolean;
 }
 
@@ -46,10 +46,11 @@ export class BackupCollections {
    */
   readonly #waiting = new Map<Planned, string[]>();
   #waitingSize = { members: 0, units: 0 };
-  readonly #momentMs: number;
+  readonly #expiryOf: (ending: Ending) => Expiring | null;
 
-  constructor(momentMs: number) {
-    this.#momentMs = momentMs;
+  /** `expiryOf` returns null for what has expired. It must give the same result in both passes. */
+  constructor(expiryOf: (ending: Ending) => Expiring | null) {
+    this.#expiryOf = expiryOf;
   }
 
   /** The first pass: finds the collections that exist in the end, and their removed members. */
@@ -71,9 +72,9 @@ export class BackupCollections {
    * full.
    */
   *add([line, number]: Numbered): Generator<BulkOperation> {
-    const { id, member, part, endsMs } = readBackupMember(line);
+    const { id, member, part, ...ending } = readBackupMember(line);
     const planned = this.#byId.get(id);
-    const expiry = ttlAt(this.#momentMs, { endsMs });
+    const expiry = this.#expiryOf(ending);
     if (planned === undefined || member === undefined || expiry === null) return;
     const isRemoved = part
       ? (this.#removedAt.get(id)?.get(part) ?? 0) > number
@@ -84,7 +85,7 @@ export class BackupCollections {
       yield* this.#flush();
     }
     const waiting = this.#waiting.getOrInsert(planned, []);
-    waiting.push(withTtl(member, expiry.ttl));
+    waiting.push(withExpiry(member, expiry.expiresAtMs));
     this.#waitingSize.members += 1;
     this.#waitingSize.units += member.length;
   }
@@ -96,8 +97,9 @@ export class BackupCollections {
   *end(): Generator<BulkOperation> {
     yield* this.#flush();
     for (const planned of this.#byKey.values()) {
-      const { ttl, lastId, isStarted } = planned;
-      if ((ttl ?? lastId) === undefined && isStarted) continue;
+      const { expiresAtMs, lastId, isStarted } = planned;
+      // A hash that has not been started has only expired fields.
+      if (isStarted ? (expiresAtMs ?? lastId) === undefined : planned.type === "hash") continue;
       yield loadOperation(planned, { ...planned, members: [], isFirst: !isStarted });
     }
   }
@@ -114,7 +116,7 @@ export class BackupCollections {
 
   #planKey(entry: BackupEntry): void {
     const { db, key, collection } = entry;
-    const expiry = ttlAt(this.#momentMs, entry);
+    const expiry = this.#expiryOf(entry);
     const place = placeOf(entry);
     if (collection === undefined || expiry === null) this.#byKey.delete(place);
     else this.#byKey.set(place, { ...collection, ...expiry, db, key, isStarted: false });
@@ -124,8 +126,8 @@ export class BackupCollections {
    * Records the removal that a line implies, if any. An expired hash field counts as removed,
    * because an earlier line may have written that field without a TTL.
    */
-  #planRemoval({ id, removed, member, endsMs }: BackupMember, number: number): void {
-    const hasExpired = member !== undefined && ttlAt(this.#momentMs, { endsMs }) === null;
+  #planRemoval({ id, removed, member, ...ending }: BackupMember, number: number): void {
+    const hasExpired = member !== undefined && this.#expiryOf(ending) === null;
     const expired = hasExpired ? memberFromJson("hash", JSON.parse(member)) : undefined;
     const name = expired ? shortName(expired.name) : removed;
     if (name !== undefined)
@@ -153,7 +155,7 @@ function inReadOrder({ id, type }: Planned, members: string[]): string[] {
   const isReadByName = (type === "hash" || type === "set") && !hasLinesInOrder(id);
   if (!isReadByName || members.length > ORDERED_MEMBERS_MAX) return members;
   return members
-    .map((text) => ({ text, name: memberFromJson(type, JSON.parse(text))?.name ?? "" }))
+    .map((text) => ({ text, name: parseMember(type, text)?.name ?? "" }))
     .sort((one, other) => Number(one.name > other.name) - Number(one.name < other.name))
     .map(({ text }) => text);
 }

@@ -12,14 +12,13 @@ import {
   type BackupHead,
   RESET,
 } from "#core/contracts/api/backup.ts";
-import { TTL_MS_MAX } from "#core/contracts/requests/transaction.ts";
 import { AFTER_CHUNK } from "#core/entries/collections/member-chunks.ts";
 import type { CollectionMember } from "#core/entries/collections/member-entry.ts";
-import type { TimedMember } from "#core/entries/collections/member-json.ts";
 import { ID_LENGTH, typeOfId } from "#core/entries/collections/metadata.ts";
 import type { HistoryJson } from "#core/entries/collections/stream-history.ts";
 import { parseObject } from "../../client/exchange.ts";
 import { count } from "../io/output.ts";
+import type { Expiring } from "./expiry.ts";
 import { countLibraries, type Sources } from "./libraries.ts";
 
 export interface BackupEntry {
@@ -116,20 +115,30 @@ export function hasLinesInOrder(id: string): boolean {
   return (type === "hash" || type === "set") && id.slice(0, -ID_LENGTH).includes(".");
 }
 
-/**
- * Returns the TTL that was left at `momentMs`, in the API's format. The result has no `ttl` if the
- * key never expires, and is null if the key had expired.
- */
-export function ttlAt(momentMs: number, { endsMs }: Ending): { ttl?: string } | null {
-  if (typeof endsMs !== "number") return {};
-  return endsMs > momentMs ? { ttl: `${Math.min(TTL_MS_MAX, endsMs - momentMs)}ms` } : null;
+/** The times of a backup, by which its keys expire. */
+export interface Times {
+  /** The backup's start, as a Unix time. */
+  readonly madeMs: number;
+  /** The moment that the backup represents, in ms after its start. */
+  readonly momentMs: number;
 }
 
-/** Yields the members that had not expired at `momentMs`, with the TTLs that they had left. */
-export function* membersAt(momentMs: number, all: Iterable<EndingMember>): Generator<TimedMember> {
-  for (const { name, value, endsMs } of all) {
-    const ttlMs = typeof endsMs === "number" ? Math.min(TTL_MS_MAX, endsMs - momentMs) : undefined;
-    if (ttlMs === undefined || ttlMs > 0) yield { name, value, ttlMs };
+/**
+ * Returns when a key or field expires, or null if it had expired at the backup's moment, or has by
+ * the Unix time `nowMs`. A backup made without a leader, or by release 0.7 or earlier, has only
+ * times relative to its start.
+ */
+export function expiryIn(times: Times, { endsMs, unixMs }: Ending, nowMs = 0): Expiring | null {
+  if (typeof endsMs !== "number") return {};
+  const expiresAtMs = unixMs ?? times.madeMs + endsMs;
+  return endsMs > times.momentMs && expiresAtMs > nowMs ? { expiresAtMs } : null;
+}
+
+/** Yields the members that had not expired at the backup's moment. */
+export function* membersIn(times: Times, all: Iterable<EndingMember>): Generator<CollectionMember> {
+  for (const member of all) {
+    const expiry = expiryIn(times, member);
+    if (expiry !== null) yield { name: member.name, value: member.value, ...expiry };
   }
 }
 
@@ -228,6 +237,14 @@ export class BackupCheck {
       throw this.#wrong("was changed or damaged after it was made: use another copy or backup");
     }
     return { ...end, entries, others, ...(members > 0 && { members }) } as BackupEnd;
+  }
+
+  /** Call it once the whole backup has been added. */
+  times(): Times {
+    const madeMs = Date.parse(this.head?.made ?? "");
+    if (Number.isNaN(madeMs))
+      throw this.#wrong("does not say when it was made: use another backup");
+    return { madeMs, momentMs: this.end().moment };
   }
 
   #readHead(bytes: Buffer): BackupHead {

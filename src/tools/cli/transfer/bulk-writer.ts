@@ -2,14 +2,15 @@
  * Writes many entries in batches. After a transient failure a batch is retried with the same
  * idempotency key, so it is applied only once.
  *
- * A node counts a TTL from the moment that it applies the batch, and a retry must be identical to
- * the first attempt. So a batch that was confirmed late is followed by one that corrects its TTLs.
+ * Expiry times are Unix times, except for the TTLs in a file, which count from the first write.
+ * A node counts such a TTL from the moment that it applies the batch, and a retry must be identical
+ * to the first attempt. So a late batch is followed by one that corrects its TTLs.
  */
 
 import { randomUUID } from "node:crypto";
 import { isBinaryKey, keyToBase64 } from "#base/encoding/binary-keys.ts";
 import { CommandError, EXIT } from "#base/process/exit-code.ts";
-import type { WorkerStatus } from "#core/contracts/api/status.ts";
+import type { StatusAnswer, WorkerStatus } from "#core/contracts/api/status.ts";
 import { partitionIn } from "#core/contracts/protocol/placement.ts";
 import { BATCH_BYTES_MAX } from "#core/contracts/requests/transaction.ts";
 import type { Reply } from "../../client/exchange.ts";
@@ -34,8 +35,6 @@ export interface BulkOperation {
   readonly continues?: boolean;
   /** Set if the operation has TTLs. Both methods return JSON with the TTLs reduced by `ageMs`. */
   readonly expiring?: {
-    /** When the TTLs started to count, by `performance.now()`. */
-    readonly createdMs: number;
     text(ageMs: number): string;
     /** Sets the TTLs again after the operation was applied, and changes nothing else. */
     correction(ageMs: number): string;
@@ -73,23 +72,20 @@ export class TooLargeError extends CommandError {
   }
 }
 
-type Cluster = WorkerStatus["cluster"] | undefined;
+type Status = Partial<Pick<StatusAnswer<WorkerStatus>, "cluster" | "time">>;
 
 interface WriterOptions {
   /** No key repeats, so batches may be applied in any order. */
   readonly distinct: boolean;
   /** Each batch has preconditions that can't hold, so the node checks it but writes nothing. */
   readonly dryRun?: boolean | undefined;
-  /**
-   * If set, all TTLs count from the moment of the first write, which suits data from a file.
-   * Otherwise each TTL counts from when its operation was created.
-   */
-  readonly isSnapshot?: boolean | undefined;
 }
 
 export class BulkWriter {
   readonly #client: NodeClient;
-  readonly #cluster: Cluster;
+  readonly #cluster: Status["cluster"];
+  /** How far the node's wall clock is ahead of this machine's. */
+  readonly #aheadMs: number;
   readonly #lanes = new Map<string, Lane>();
   readonly #inFlight = new Set<Promise<void>>();
   readonly #laneLimit: number;
@@ -99,24 +95,28 @@ export class BulkWriter {
    * correction would be delayed just as much.
    */
   #usualMs = 0;
-  readonly #isSnapshot: boolean;
-  #snapshotMs: number | undefined;
+  #firstWriteMs: number | undefined;
   #failure: unknown;
   /** The number of keys whose first operation is confirmed. */
   written = 0;
 
-  private constructor(client: NodeClient, cluster: Cluster, options: WriterOptions) {
+  private constructor(client: NodeClient, { cluster, time }: Status, options: WriterOptions) {
     this.#client = client;
     this.#cluster = cluster;
+    this.#aheadMs = time === undefined ? 0 : Date.parse(time) - Date.now();
     this.#laneLimit = options.distinct ? LANE_IN_FLIGHT_MAX : 1;
     this.#dryRun = options.dryRun ?? false;
-    this.#isSnapshot = options.isSnapshot ?? false;
   }
 
   /** Fetches the node's partitioning, because a batch must stay within one partition. */
   static async at(client: NodeClient, options: WriterOptions): Promise<BulkWriter> {
-    const status = await client.status<WorkerStatus>().catch(ignoreForbidden);
-    return new BulkWriter(client, status?.cluster, options);
+    const status = await client.status<Status>().catch(ignoreForbidden);
+    return new BulkWriter(client, status ?? {}, options);
+  }
+
+  /** The Unix time by the node's clock, which decides what has expired. */
+  get nowMs(): number {
+    return Date.now() + this.#aheadMs;
   }
 
   /** Resolves when there is room for the next operation. */
@@ -188,7 +188,7 @@ export class BulkWriter {
 
   async #send(db: number, operations: readonly BulkOperation[]): Promise<void> {
     const keys = operations.filter(({ continues }) => !continues).length;
-    if (this.#isSnapshot && keys > 0) this.#snapshotMs ??= performance.now();
+    if (keys > 0) this.#firstWriteMs ??= performance.now();
     let batch = this.#aged(operations, "text");
     // Correct the TTLs until a batch is confirmed in time. The limit doubles, so that the loop ends
     // even if the store has become slow.
@@ -209,7 +209,7 @@ export class BulkWriter {
     return operations.map((operation) => {
       const { key, expiring } = operation;
       if (expiring === undefined) return operation;
-      return { key, text: expiring[form](nowMs - (this.#snapshotMs ?? expiring.createdMs)) };
+      return { key, text: expiring[form](nowMs - (this.#firstWriteMs ?? nowMs)) };
     });
   }
 

@@ -2,11 +2,12 @@
 
 import type { CollectionType } from "#base/keyspace/collection-types.ts";
 import { readMs } from "#base/text/duration.ts";
-import { memberFromJson, partsOf } from "#core/entries/collections/member-json.ts";
+import { partsOf } from "#core/entries/collections/member-json.ts";
 import { type HistoryJson, historyIn } from "#core/entries/collections/stream-history.ts";
 import { sizeOf } from "#core/entries/formats/value.ts";
 import { inParts } from "#server/redis-files/parts.ts";
 import type { BulkOperation } from "./bulk-writer.ts";
+import { parseMember, withExpiry } from "./expiry.ts";
 
 export interface Contents<Members = readonly string[]> extends HistoryJson {
   readonly type: CollectionType;
@@ -19,7 +20,7 @@ export interface StoredEntry {
   /** JSON text, or base64 in a JSON string for raw bytes. */
   readonly value: string;
   readonly raw?: true;
-  /** In the API's format, such as `30s`. */
+  /** In the API's format, such as `30s`. In an export, the result of `untilText`. */
   readonly ttl?: string | undefined;
   /** A Unix time, instead of `ttl`. */
   readonly expiresAtMs?: number | undefined;
@@ -31,12 +32,11 @@ export function putOperation(
   entry: Omit<StoredEntry, "collection"> & Pick<CollectionKey, "db">,
 ): BulkOperation {
   const { db, key, value, raw, ttl, expiresAtMs } = entry;
-  const time = expiresAtMs === undefined ? "" : `,"expiresAtMs":${expiresAtMs}`;
-  const lasting = `{"put":${JSON.stringify(key)},"${raw ? "base64" : "value"}":${value}${time}}`;
-  if (ttl === undefined) return { db, key, text: lasting };
-  const text = (ageMs: number) => withTtl(lasting, ttlLeft(ttl, ageMs));
-  const expiring = { createdMs: performance.now(), text, correction: text };
-  return { db, key, text: withTtl(lasting, ttl), expiring };
+  const put = `{"put":${JSON.stringify(key)},"${raw ? "base64" : "value"}":${value}}`;
+  if (ttl === undefined) return { db, key, text: withExpiry(put, expiresAtMs) };
+  const text = (ageMs: number) => withTtl(put, ttlLeft(ttl, ageMs));
+  const expiring = { text, correction: text };
+  return { db, key, text: withTtl(put, ttl), expiring };
 }
 
 export function deleteOperation({ db, key }: Omit<CollectionKey, "type">): BulkOperation {
@@ -100,7 +100,6 @@ export function loadOperation({ db, key, type }: CollectionKey, chunk: Chunk): B
   const aged = (text: string, ageMs: number) =>
     text.replace(TTL_IN_LOAD, (it) => ttlLeft(it, ageMs));
   const expiring = {
-    createdMs: performance.now(),
     text: (ageMs: number) => aged(text, ageMs),
     // Only hash fields have their own TTLs, so only they are resent. A list would get duplicates.
     correction: (ageMs: number) => aged(textOf(type === "hash" ? members : []), ageMs),
@@ -108,19 +107,18 @@ export function loadOperation({ db, key, type }: CollectionKey, chunk: Chunk): B
   return { ...operation, expiring };
 }
 
-/** Adds a TTL to the JSON text of a field or an operation. */
-export function withTtl(member: string, ttl: string | undefined): string {
-  return ttl === undefined ? member : `${member.slice(0, -1)},"ttl":"${ttl}"}`;
+function withTtl(operation: string, ttl: string): string {
+  return `${operation.slice(0, -1)},"ttl":"${ttl}"}`;
 }
 
 /** Yields the `load` operations of a collection, at least one. They must be applied in order. */
 export function* loadOperations(
-  entry: Omit<CollectionKey, "type"> & { readonly ttl?: string | undefined },
+  entry: Omit<CollectionKey, "type"> & Pick<StoredEntry, "ttl" | "expiresAtMs">,
   { type, members: all, ...history }: Contents<Iterable<string>>,
 ): Generator<BulkOperation> {
   const target = { ...entry, type };
   for (const { members, isFirst, isLast } of chunksOf(all)) {
-    const last = isLast && { ttl: entry.ttl, ...history };
+    const last = isLast && { ttl: entry.ttl, expiresAtMs: entry.expiresAtMs, ...history };
     yield loadOperation(target, { members, isFirst, ...last });
   }
 }
@@ -135,7 +133,7 @@ export function largestMemberOf({ type, members }: Contents<Iterable<string>>) {
   let largest: { bytes: number; member: string | undefined } = { bytes: 0, member: undefined };
   for (const member of members) {
     if (Buffer.byteLength(member) <= largest.bytes) continue;
-    const parsed = memberFromJson(type, JSON.parse(member));
+    const parsed = parseMember(type, member);
     for (const { length: bytes } of parsed ? partsOf(type, parsed) : []) {
       if (bytes > largest.bytes) largest = { bytes, member };
     }

@@ -8,7 +8,7 @@ import { RdbWriter, versionFor } from "#server/redis-files/rdb/write.ts";
 import type { Dialect } from "#server/redis-files/records.ts";
 import { printNote } from "../io/output.ts";
 import type { NodeClient } from "../nodes/node-client.ts";
-import { type Ending, ttlAt } from "./backup-format.ts";
+import { expiryIn, membersIn, type Times } from "./backup-format.ts";
 import { downloadSorted, explainPrefixToken, type ReadOptions } from "./read-store.ts";
 import { SortedBackup } from "./sorted-backup.ts";
 
@@ -17,8 +17,6 @@ export interface RdbExportOptions extends ReadOptions {
   readonly db?: number;
   readonly dialect?: Dialect;
 }
-
-type Times = { readonly momentMs: number; readonly madeMs: number };
 
 const FIELD_TTLS_NOTES = {
   redis: "Fields have TTLs, so the file needs Redis 7.4; for Valkey 9, add --dialect valkey.",
@@ -33,7 +31,7 @@ export async function* rdbFile(client: NodeClient, options: RdbExportOptions, on
   // version, which comes first in the file and can't be corrected later if the output is a pipe.
   const data = { hasFieldTtls: false, hasStreamsOrLibraries: read.libraries.length > 0 };
   for (const { collection, ...entry } of backup.entries("collections")) {
-    if (collection === undefined || ttlAt(read.momentMs, entry) === null) continue;
+    if (collection === undefined || expiryIn(read, entry) === null) continue;
     data.hasStreamsOrLibraries ||= hasIds(collection.type);
     data.hasFieldTtls ||=
       collection.type === "hash" && backup.count(collection.id, read.momentMs).expiring > 0;
@@ -58,15 +56,16 @@ function* recordsOf(
 ): Generator<Parameters<RdbWriter["add"]>> {
   for (const entry of backup.entries()) {
     const { db, value, collection } = entry;
-    if (ttlAt(times.momentMs, entry) === null) continue;
-    const place = { db, key: bytesOfKey(entry.key), expiresAtMs: expiryOf(entry, times) };
+    const expiry = expiryIn(times, entry);
+    if (expiry === null) continue;
+    const place = { db, key: bytesOfKey(entry.key), expiresAtMs: expiry.expiresAtMs };
     if (collection !== undefined) {
       const { type, id } = collection;
       const { size, expiring } = backup.count(id, times.momentMs);
       // A hash whose fields have all expired may not have been removed yet.
       if (size === 0 && !hasIds(type)) continue;
       const shape = { size, hasFieldTtls: expiring > 0 };
-      const parts = inParts(liveMembers(backup, id, times), memberBytes);
+      const parts = inParts(membersIn(times, backup.members(id)), memberBytes);
       for (const { members, isFirst, isLast } of parts) {
         const history = (isLast && historyFromJson(type, collection)) || undefined;
         yield [{ kind: "members", ...place, type, members, isFirst, isLast, history }, shape];
@@ -76,19 +75,4 @@ function* recordsOf(
     } else continue;
     onKey();
   }
-}
-
-function* liveMembers(backup: SortedBackup, id: string, times: Times) {
-  for (const member of backup.members(id)) {
-    if (ttlAt(times.momentMs, member) === null) continue;
-    yield { name: member.name, value: member.value, expiresAtMs: expiryOf(member, times) };
-  }
-}
-
-/**
- * Returns the expiry as a Unix time. A backup made without a leader, or by release 0.7, has only
- * times relative to its start.
- */
-function expiryOf({ endsMs, unixMs }: Ending, { madeMs }: Times): number | undefined {
-  return typeof endsMs === "number" ? (unixMs ?? madeMs + endsMs) : undefined;
 }

@@ -5,6 +5,7 @@ import { elementTexts, memberTexts } from "#base/encoding/json-text.ts";
 import { hasScores } from "#base/keyspace/collection-types.ts";
 import { linesOf } from "#base/net/lines.ts";
 import { pushAll } from "#base/structures/arrays.ts";
+import { readMs } from "#base/text/duration.ts";
 import type { CollectionMember } from "#core/entries/collections/member-entry.ts";
 import { bytesFromJson, memberToJson } from "#core/entries/collections/member-json.ts";
 import { historyIn } from "#core/entries/collections/stream-history.ts";
@@ -17,9 +18,10 @@ import { refusal } from "../nodes/replies.ts";
 import {
   BackupCheck,
   type BackupCollection,
+  expiryIn,
   hasLinesInOrder,
-  membersAt,
-  ttlAt,
+  membersIn,
+  type Times,
 } from "./backup-format.ts";
 import {
   downloadBackup,
@@ -28,6 +30,7 @@ import {
   type StaleOptions,
   warnStale,
 } from "./download.ts";
+import { untilText } from "./expiry.ts";
 import type { Contents, StoredEntry } from "./operations.ts";
 import type { SortedBackup } from "./sorted-backup.ts";
 
@@ -41,9 +44,9 @@ export interface ReadOptions extends StaleOptions {
  */
 export async function readStore(client: NodeClient, options: ReadOptions, backup: SortedBackup) {
   const read = await downloadSorted(client, options, backup).catch(ignoreForbidden);
-  const listed = read === undefined ? await listedEntries(client, options) : undefined;
+  const listed = read === undefined ? await listedEntries(client, options) : [];
   function* entries(): Generator<StoredEntry> {
-    for (const entry of listed ?? backedUpEntries(backup, read?.momentMs ?? 0)) {
+    for (const entry of read ? backedUpEntries(backup, read) : listed) {
       // A hash whose fields have all expired may not have been removed yet.
       if (entry.collection?.type !== "hash" || entry.collection.members.length > 0) yield entry;
     }
@@ -63,7 +66,7 @@ export async function downloadSorted(
     for (const line of lines) backup.add(line, options.prefix);
   }
   const libraries = options.prefix === "" ? [...check.libraries.values()] : [];
-  return { momentMs: check.end().moment, madeMs: Date.parse(check.head?.made ?? ""), libraries };
+  return { ...check.times(), libraries };
 }
 
 /** For `catch`: explains that RESP and RDB need a backup, which a prefix token may not read. */
@@ -74,13 +77,13 @@ export function explainPrefixToken(error: unknown): never {
   );
 }
 
-function* backedUpEntries(backup: SortedBackup, momentMs: number): Generator<StoredEntry> {
+function* backedUpEntries(backup: SortedBackup, times: Times): Generator<StoredEntry> {
   for (const entry of backup.entries()) {
-    const expiry = ttlAt(momentMs, entry);
+    const expiry = expiryIn(times, entry);
     const { key, value = "null", raw, collection } = entry;
     if (expiry === null || (entry.value ?? collection) === undefined) continue;
-    const contents = collection && { collection: contentsOf(collection, backup, momentMs) };
-    yield { key, value, ...(raw && { raw }), ...contents, ...expiry };
+    const contents = collection && { collection: contentsOf(collection, backup, times) };
+    yield { key, value, ...(raw && { raw }), ...contents, ...untilText(expiry) };
   }
 }
 
@@ -88,12 +91,14 @@ function* backedUpEntries(backup: SortedBackup, momentMs: number): Generator<Sto
 function contentsOf(
   { id, type, ...rest }: BackupCollection,
   backup: SortedBackup,
-  momentMs: number,
+  times: Times,
 ): Contents {
   const sortKey = ({ name, value }: CollectionMember) => (hasScores(type) ? value + name : name);
-  const live = [...membersAt(momentMs, backup.members(id))];
+  const live = [...membersIn(times, backup.members(id))];
   if (!hasLinesInOrder(id)) live.sort((one, other) => (sortKey(one) < sortKey(other) ? -1 : 1));
-  const members = live.map((member) => JSON.stringify(memberToJson(type, member)));
+  const members = live.map((member) =>
+    JSON.stringify({ ...memberToJson(type, member), ...untilText(member) }),
+  );
   return { type, members, ...historyIn(rest) };
 }
 
@@ -149,7 +154,8 @@ async function readCollection(
     if (!reply.ok) throw refusal(reply);
     if (reply.body.type === undefined) return entryOf(reply.text);
     if (reply.body.type !== type) return readCollection(client, reply.text, level);
-    pushAll(members, elementTexts(memberTexts(reply.text).get("members") ?? "[]"));
+    const page = elementTexts(memberTexts(reply.text).get("members") ?? "[]");
+    pushAll(members, type === "hash" ? page.map(withFixedExpiry) : page);
     after = (reply.body.next as string | null) ?? undefined;
     if (after !== undefined) continue;
     if (reply.body.groups) {
@@ -201,5 +207,16 @@ function entryOf(text: string): StoredEntry {
   const members = memberTexts(text);
   const key = keyIn(members);
   const value = members.get("base64") ?? members.get("value") ?? "null";
-  return { key, value, ...(members.has("base64") && { raw: true }), ...(ttl && { ttl }) };
+  return { key, value, ...(members.has("base64") && { raw: true }), ...untilFromNow(ttl) };
+}
+
+function withFixedExpiry(text: string): string {
+  const field = JSON.parse(text) as { ttl?: string };
+  return JSON.stringify({ ...field, ...untilFromNow(field.ttl) });
+}
+
+/** A listing has only the time that is left, which is converted by this machine's clock. */
+function untilFromNow(ttl: string | undefined) {
+  const leftMs = readMs(ttl);
+  return leftMs === undefined ? undefined : untilText({ expiresAtMs: Date.now() + leftMs });
 }

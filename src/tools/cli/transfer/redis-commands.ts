@@ -4,22 +4,22 @@ import { bytesOfKey } from "#base/encoding/binary-keys.ts";
 import { pushAll } from "#base/structures/arrays.ts";
 import { parseRecord } from "#core/entries/collections/group-records.ts";
 import type { CollectionMember } from "#core/entries/collections/member-entry.ts";
-import { isRecord, memberToJson, type TimedMember } from "#core/entries/collections/member-json.ts";
+import { isRecord, memberToJson } from "#core/entries/collections/member-json.ts";
 import { formatId, idOfName, splitFields } from "#core/entries/collections/stream-entry.ts";
 import type { HistoryJson } from "#core/entries/collections/stream-history.ts";
 import { bytesOf, fromJson } from "#core/entries/formats/value.ts";
 import { PART_MAX } from "#server/redis-files/parts.ts";
 import { printNote } from "../io/output.ts";
 import type { NodeClient } from "../nodes/node-client.ts";
-import { membersAt, ttlAt } from "./backup-format.ts";
+import { expiryIn, membersIn, type Times } from "./backup-format.ts";
 import { downloadSorted, explainPrefixToken, type ReadOptions } from "./read-store.ts";
 import { encoded } from "./save-as.ts";
 import { SortedBackup } from "./sorted-backup.ts";
 
-type Members = Iterable<TimedMember>;
+type Members = Iterable<CollectionMember>;
 
-/** The longest TTL for a hash field. Redis refuses an expiry after the year 4199. */
-const FIELD_TTL_MS_MAX = 6e13;
+/** The latest expiry of a hash field. Redis refuses one after the year 4199. */
+const FIELD_EXPIRY_MS_MAX = 2 ** 46 - 1;
 
 const ADDERS = {
   hash: ["HSET", ({ name, value }) => [name, value]],
@@ -34,25 +34,25 @@ export async function* redisCommands(client: NodeClient, options: ReadOptions, o
   const read = await downloadSorted(client, options, backup).catch(explainPrefixToken);
   const loads = read.libraries.map((it) => ["FUNCTION", "LOAD", "REPLACE", it.toString("latin1")]);
   yield* encoded(inResp(loads), "latin1");
-  yield* encoded(inResp(commandsOf(backup, read.momentMs, onKey)), "latin1");
+  yield* encoded(inResp(commandsOf(backup, read, onKey)), "latin1");
 }
 
-function* commandsOf(backup: SortedBackup, momentMs: number, onKey: () => void) {
+function* commandsOf(backup: SortedBackup, times: Times, onKey: () => void) {
   for (const entry of backup.entries()) {
     const { value, collection } = entry;
     const key = bytesOfKey(entry.key);
-    const expiry = ttlAt(momentMs, entry);
+    const expiry = expiryIn(times, entry);
     if (expiry === null) continue;
-    const ttlMs = expiry.ttl?.replace("ms", "");
+    const at = expiry.expiresAtMs?.toString();
     if (collection !== undefined) {
       const { type, id } = collection;
       yield ["DEL", key];
       if (type === "stream") yield* streamCommands(key, backup.members(id), collection);
-      else yield* addCommands(key, membersAt(momentMs, backup.members(id)), type);
+      else yield* addCommands(key, membersIn(times, backup.members(id)), type);
       // Set last, so that the key can't expire and then be created again in part.
-      if (ttlMs) yield ["PEXPIRE", key, ttlMs];
+      if (at) yield ["PEXPIREAT", key, at];
     } else if (value !== undefined) {
-      yield ["SET", key, bytesOf(fromJson({ ...entry, value })), ...(ttlMs ? ["PX", ttlMs] : [])];
+      yield ["SET", key, bytesOf(fromJson({ ...entry, value })), ...(at ? ["PXAT", at] : [])];
     } else continue;
     onKey();
   }
@@ -62,7 +62,7 @@ function* addCommands(key: string, members: Members, type: keyof typeof ADDERS) 
   const [command, argumentsOf] = ADDERS[type];
   let waiting: string[] = [];
   let bytes = 0;
-  const timed: TimedMember[] = [];
+  const timed: CollectionMember[] = [];
   for (const member of members) {
     if (waiting.length >= PART_MAX.members || bytes >= PART_MAX.bytes) {
       yield* [[command, key, ...waiting], ...expiryCommands(key, timed.splice(0))];
@@ -70,20 +70,20 @@ function* addCommands(key: string, members: Members, type: keyof typeof ADDERS) 
     }
     pushAll(waiting, argumentsOf(member));
     bytes += member.name.length + member.value.length;
-    if (member.ttlMs) timed.push(member);
+    if (member.expiresAtMs) timed.push(member);
   }
   if (waiting.length > 0) yield* [[command, key, ...waiting], ...expiryCommands(key, timed)];
 }
 
 /**
- * Yields one HPEXPIRE for each distinct TTL. Redis puts a field in front of the other fields with
+ * Yields one HPEXPIREAT for each distinct time. Redis puts a field in front of the other fields with
  * the same expiry time, so the names are sent in reverse to preserve their order.
  */
-function* expiryCommands(key: string, fields: readonly TimedMember[]) {
-  const byTtl = Map.groupBy(fields, ({ ttlMs = 0 }) => Math.min(ttlMs, FIELD_TTL_MS_MAX));
-  for (const [ttlMs, group] of byTtl) {
+function* expiryCommands(key: string, fields: readonly CollectionMember[]) {
+  const byTime = Map.groupBy(fields, (it) => Math.min(it.expiresAtMs ?? 0, FIELD_EXPIRY_MS_MAX));
+  for (const [atMs, group] of byTime) {
     const names = group.map(({ name }) => name).reverse();
-    yield ["HPEXPIRE", key, `${ttlMs}`, "FIELDS", `${names.length}`, ...names];
+    yield ["HPEXPIREAT", key, `${atMs}`, "FIELDS", `${names.length}`, ...names];
   }
 }
 
@@ -132,7 +132,7 @@ function* streamCommands(key: string, members: Members, history: HistoryJson) {
 function* inResp(commands: Iterable<string[]>): Generator<string> {
   let hasFieldTtls = false;
   for (const words of commands) {
-    if (words[0] === "HPEXPIRE" && !hasFieldTtls) {
+    if (words[0] === "HPEXPIREAT" && !hasFieldTtls) {
       hasFieldTtls = true;
       printNote("This export needs Redis 7.4 or Valkey 9; older servers drop its fields' TTLs.");
     }

@@ -17,12 +17,12 @@ type Content = Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
 
 /**
  * Resolves when everything is written and synced. A regular file keeps its old content until then.
- * The content is not read before the target is open.
+ * The content is not read before the target is open. A new file gets `mode`.
  */
-export async function saveAs(file: string, content: Content): Promise<void> {
+export async function saveAs(file: string, content: Content, mode = 0o600): Promise<void> {
   if (isStandardOutput(file)) onClosedOutput("fail");
   try {
-    const target = openTarget(file);
+    const target = openTarget(file, mode);
     try {
       const { fd } = target;
       const write = async (pieces: Content) => {
@@ -65,12 +65,12 @@ const DESCRIPTORS = /^(?:\/dev\/fd|\/proc\/(\d+)(?:\/task\/\d+)?\/fd)$/;
 const writeSome = promisify(fs.write);
 
 /** Waits for a reader if the file is a named pipe. Throws the errors of the file system. */
-function openTarget(file: string): Pick<DraftFile, "fd" | "commit" | "close"> {
+function openTarget(file: string, mode: number): Pick<DraftFile, "fd" | "commit" | "close"> {
   if (isStandardOutput(file)) {
     return { fd: STDOUT, commit: () => syncIfPossible(STDOUT), close() {} };
   }
   checkTarget(file);
-  if (isReplaced(file)) return new DraftFile(resolveLinks(file), 0o666);
+  if (isReplaced(file)) return new DraftFile(resolveLinks(file), mode);
   // A regular file behind a descriptor was opened by the shell, perhaps with >>.
   const { O_WRONLY, O_APPEND } = fs.constants;
   const fd = fs.openSync(file, fs.statSync(file).isFile() ? O_WRONLY | O_APPEND : O_WRONLY);

@@ -120,7 +120,7 @@ export class Mirror {
     const keys = names.filter((name) => !this.skipped.has(name)).map(bytesOf);
     let lost = 0;
     for await (const group of readKeys(source.redis, keys)) {
-      const soonMs = performance.now() + DRIFT_MS;
+      const soonMs = Date.now() + DRIFT_MS;
       const written = await this.write(group);
       await source.sync();
       for (const { name, expiresAtMs = soonMs } of written) {

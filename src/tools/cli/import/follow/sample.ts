@@ -83,7 +83,7 @@ async function countLastingFields(redis: RedisConnection, name: string): Promise
 }
 
 async function countLasting({ first, fetch }: ScannedCollection): Promise<number> {
-  const soonMs = performance.now() + DRIFT_MS;
+  const soonMs = Date.now() + DRIFT_MS;
   let lasting = 0;
   for (let page = first; ; page = await fetch(page.next)) {
     lasting += (page.expiresAtMs?.filter((ms) => ms >= soonMs) ?? page.fields).length;

@@ -3,7 +3,6 @@
 import { valueFromBytes } from "#base/encoding/value-bytes.ts";
 import { hasIds } from "#base/keyspace/collection-types.ts";
 import { keyOfBytes } from "#core/contracts/requests/keys.ts";
-import { TTL_MS_MAX } from "#core/contracts/requests/transaction.ts";
 import { memberToJson, partsOf } from "#core/entries/collections/member-json.ts";
 import { formatId, idOfName } from "#core/entries/collections/stream-entry.ts";
 import type { HistoryJson, LoadedHistory } from "#core/entries/collections/stream-history.ts";
@@ -14,6 +13,7 @@ import {
   type RedisRecord,
   type StringRecord,
 } from "#server/redis-files/records.ts";
+import { ttlLeftOf } from "../../transfer/expiry.ts";
 import { loadOperation, putOperation } from "../../transfer/operations.ts";
 import { type Copied, type EntrySink, MEMBER_TOO_LARGE } from "../redis/entry-sink.ts";
 import { VALUE_TOO_LARGE } from "../redis/scan.ts";
@@ -48,7 +48,7 @@ export class RecordCopier {
     };
     const operation = putOperation({ ...entry, expiresAtMs: record.expiresAtMs });
     const isWritten = (await this.#sink?.write(operation, record.value.length)) ?? true;
-    return isWritten ? { ...entry, ...ttlOf(record) } : { skipped: VALUE_TOO_LARGE };
+    return isWritten ? { ...entry, ...ttlLeftOf(record) } : { skipped: VALUE_TOO_LARGE };
   }
 
   /** Writes one part of a collection. If a part fails, the earlier parts are removed again. */
@@ -68,7 +68,7 @@ export class RecordCopier {
     }
     if (!isLast) return undefined;
     const shown = { value: "null", collection: { type, members: [] }, size: current.size };
-    return current.failure ?? { ...place, ...shown, ...ttlOf(record) };
+    return current.failure ?? { ...place, ...shown, ...ttlLeftOf(record) };
   }
 
   async #write(record: MembersRecord): Promise<boolean> {
@@ -92,14 +92,6 @@ export class RecordCopier {
   #placeOf({ db, key }: StringRecord | MembersRecord) {
     return { db: this.#db ?? db, key: keyOfBytes(key) };
   }
-}
-
-type Expiring = { readonly expiresAtMs?: number | undefined };
-
-/** Converts an expiry time to a TTL. A time that has already passed gives a TTL of 1 ms. */
-function ttlOf({ expiresAtMs }: Expiring) {
-  if (expiresAtMs === undefined) return undefined;
-  return { ttl: `${Math.min(Math.max(1, expiresAtMs - Date.now()), TTL_MS_MAX)}ms` };
 }
 
 function historyJson({ lastId, entriesAdded, maxDeletedId }: LoadedHistory): HistoryJson {

@@ -23,7 +23,7 @@ export interface Page {
   readonly next: Position | undefined;
   /** The names of a hash's fields. */
   readonly fields: readonly Buffer[];
-  /** When each of `fields` expires, on the clock of `performance.now()`. Unset if none does. */
+  /** The Unix time at which each of `fields` expires, or 0 if it is gone. Unset if none does. */
   expiresAtMs?: readonly number[];
 }
 

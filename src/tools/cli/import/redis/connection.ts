@@ -30,7 +30,10 @@ const CREDENTIALS = "give the user and password in the URL, or the password in R
 /** What to do about an error reply, by how it starts. */
 const ADVICE: readonly (readonly [RegExp, string])[] = [
   [/^NOAUTH/, CREDENTIALS],
-  [/^NOPERM.*'hpttl'/i, "add the ACL rule +hpttl, so that hash fields keep their TTLs"],
+  [
+    /^NOPERM.*'hpexpiretime'/i,
+    "add the ACL rule +hpexpiretime, so that hash fields keep their TTLs",
+  ],
   [/^NOPERM/, "use a user with the ACL rules ~* +@read +@connection"],
   [/^(MOVED|ASK|TRYAGAIN)/, "run the import again when the cluster has stopped moving slots"],
   [/^(LOADING|BUSY|MASTERDOWN|CLUSTERDOWN)/, "run the import again when Redis is ready"],

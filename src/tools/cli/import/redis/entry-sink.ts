@@ -2,8 +2,8 @@
 
 import { hasIds } from "#base/keyspace/collection-types.ts";
 import { keyOfBytes } from "#core/contracts/requests/keys.ts";
-import { TTL_MS_MAX } from "#core/contracts/requests/transaction.ts";
 import { type BulkOperation, type BulkWriter, TooLargeError } from "../../transfer/bulk-writer.ts";
+import { ttlLeftOf } from "../../transfer/expiry.ts";
 import {
   type Chunk,
   type CollectionKey,
@@ -16,7 +16,7 @@ import {
   valueBytesOf,
 } from "../../transfer/operations.ts";
 import type { PreviewEntry } from "../report.ts";
-import { liveMembers } from "./field-ttls.ts";
+import { liveMembers } from "./expiry-times.ts";
 import { LongNameError } from "./group-pages.ts";
 import { type ScannedCollection, type ScannedKey, VALUE_TOO_LARGE } from "./scan.ts";
 
@@ -112,20 +112,12 @@ export async function copyKey(scanned: ScannedKey, sink: KeySink | undefined): P
   if (scanned.kind === "gone") return "gone";
   if (scanned.kind !== "string") return { skipped: scanned.reason };
   const { key, stored, expiresAtMs } = scanned;
-  const ttl = ttlUntil(expiresAtMs);
-  if (ttl === null) return "gone";
-  const entry = { key: keyOfBytes(key.toString("latin1")), ...stored, ...(ttl && { ttl }) };
-  return (await sink?.add(entry)) === false ? { skipped: VALUE_TOO_LARGE } : entry;
+  const entry = { key: keyOfBytes(key.toString("latin1")), ...stored, expiresAtMs };
+  if ((await sink?.add(entry)) === false) return { skipped: VALUE_TOO_LARGE };
+  return { ...entry, ...ttlLeftOf(entry) };
 }
 
-/** The TTL that is left. Null if the key has expired. */
-function ttlUntil(expiresAtMs: number | undefined): string | null | undefined {
-  if (expiresAtMs === undefined) return undefined;
-  const leftMs = Math.ceil(expiresAtMs - performance.now());
-  return leftMs > 0 ? `${Math.min(leftMs, TTL_MS_MAX)}ms` : null;
-}
-
-/** Copies a collection in chunks. If it expires or can't be stored, the written part is removed. */
+/** Copies a collection in chunks. If it can't be stored, the written part is removed. */
 async function copyCollection(
   scanned: ScannedCollection,
   sink: KeySink | undefined,
@@ -134,7 +126,6 @@ async function copyCollection(
   const key = keyOfBytes(scanned.key.toString("latin1"));
   let isFirst = true;
   let size = 0;
-  let ttl: string | undefined;
   const giveUp = async (reason: Copied) => {
     if (!isFirst) await sink?.remove(key).then(() => sink.flush());
     return reason;
@@ -142,10 +133,8 @@ async function copyCollection(
   try {
     for await (const { members, isLast } of chunksIn(scanned)) {
       size += members.length;
-      const left = ttlUntil(expiresAtMs);
-      if (left === null || (isLast && size === 0 && !hasIds(type))) return giveUp("gone");
-      ttl = left;
-      const chunk = { members, isFirst, ...(isLast && { ttl, ...history }) };
+      if (isLast && size === 0 && !hasIds(type)) return giveUp("gone");
+      const chunk = { members, isFirst, ...(isLast && { expiresAtMs, ...history }) };
       const isWritten = (await sink?.addChunk({ key, type }, chunk, isFirst && isLast)) ?? true;
       if (!isWritten) return giveUp({ skipped: MEMBER_TOO_LARGE });
       isFirst = false;
@@ -154,16 +143,12 @@ async function copyCollection(
     if (error instanceof LongNameError) return giveUp({ skipped: error.message });
     throw error;
   }
-  return { key, value: "null", collection: { type, members: [] }, size, ...(ttl && { ttl }) };
+  return { key, value: "null", collection: { type, members: [] }, size, ...ttlLeftOf(scanned) };
 }
 
 async function* chunksIn({ first, fetch, groups }: ScannedCollection) {
   for (let page = first; ; page = await fetch(page.next)) {
-    let start = 0;
-    for (const { members: all, isLast } of chunksOf(page.members)) {
-      // The previous chunk may have taken long, so field TTLs are computed just before each write.
-      const members = liveMembers(all, page.expiresAtMs?.slice(start));
-      start += all.length;
+    for (const { members, isLast } of chunksOf(liveMembers(page))) {
       yield { members, isLast: isLast && page.next === undefined && groups === undefined };
     }
     if (page.next === undefined) break;

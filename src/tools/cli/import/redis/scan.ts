@@ -14,19 +14,18 @@ import {
   startOf,
 } from "./collection-pages.ts";
 import { isKeyChanged, type RedisCommand, type RedisConnection } from "./connection.ts";
-import { readFieldTtls } from "./field-ttls.ts";
+import { expiryReaderOf, readFieldExpiries } from "./expiry-times.ts";
 import { streamPartsOf } from "./group-pages.ts";
 import { fetchBytesFor } from "./source-memory.ts";
 
 const SCAN_COUNT = 1_000;
 const RECENT_KEYS = 20_000;
-const PTTL = { missing: -2, persistent: -1 };
 
 export const VALUE_TOO_LARGE = "the value is larger than MAX_VALUE_BYTES";
 
 interface LiveKey {
   readonly key: Buffer;
-  /** On the clock of `performance.now()`; undefined if the key has no TTL. */
+  /** A Unix time; undefined if the key has no TTL. */
   readonly expiresAtMs: number | undefined;
 }
 
@@ -132,24 +131,21 @@ function* inGroups<Key extends Sized>(keys: Key[], fetchBytes: number): Generato
 }
 
 async function readStrings(redis: RedisConnection, keys: Sized[]): Promise<ScannedKey[]> {
-  // PTTL comes second: a key that expires in between must not look like one without a TTL.
+  const expiry = await expiryReaderOf(redis);
+  // The expiry comes second: a key that expires in between must not look like one without a TTL.
   const replies = await redis.pipeline(
     keys.flatMap(({ key }): RedisCommand[] => [
       ["get", key],
-      ["pttl", key],
+      [expiry.command, key],
     ]),
   );
-  const nowMs = performance.now();
   return keys.map(({ key }, index): ScannedKey => {
     const reply = replies[2 * index];
     if (isKeyChanged(reply)) return { kind: "changed", key, reason: "no longer a string" };
     const value = redis.expect(reply) as Buffer | null;
-    const ttlMs = Number(redis.expect(replies[2 * index + 1]));
-    if (value === null) return { kind: "gone", key };
-    const expiresAtMs = ttlMs === PTTL.persistent ? undefined : nowMs + ttlMs;
-    return (
-      problemOf(key, ttlMs) ?? { kind: "string", key, stored: valueFromBytes(value), expiresAtMs }
-    );
+    const expiresAtMs = expiry.read(replies[2 * index + 1]);
+    if (value === null || expiresAtMs === null) return { kind: "gone", key };
+    return problemOf(key) ?? { kind: "string", key, stored: valueFromBytes(value), expiresAtMs };
   });
 }
 
@@ -179,32 +175,38 @@ async function readCollections(
   sources: SourceKey[],
   fetchBytes: number,
 ): Promise<ScannedKey[]> {
+  const expiry = await expiryReaderOf(redis);
   const commands = sources.map((source): RedisCommand[] => [
     pageCommand(source, startOf(source)),
-    ["pttl", source.key],
+    [expiry.command, source.key],
     ...(hasIds(source.type) ? [["xinfo", "stream", source.key] as const] : []),
   ]);
   const replies = await redis.pipeline(commands.flat());
-  const read = sources.map((source, index) =>
-    collectionOf(redis, source, replies.splice(0, commands[index]?.length), fetchBytes),
-  );
+  const read = sources.map((source, index) => {
+    const [page, time, info = []] = replies.splice(0, commands[index]?.length);
+    return collectionOf(redis, source, { page, info, expiresAtMs: expiry.read(time) }, fetchBytes);
+  });
   const pages = read.flatMap((it) => ("first" in it ? { key: it.key, page: it.first } : []));
-  await readFieldTtls(redis, pages);
+  await readFieldExpiries(redis, pages);
   return read;
 }
 
 function collectionOf(
   redis: RedisConnection,
   source: SourceKey,
-  replies: unknown[],
+  {
+    page,
+    info,
+    expiresAtMs,
+  }: { page: unknown; info: unknown; expiresAtMs: number | null | undefined },
   fetchBytes: number,
 ): ScannedKey {
   const { key, type } = source;
-  const [page, pttl, info = []] = replies;
-  const ttlMs = Number(redis.expect(pttl));
-  const problem = problemOf(key, ttlMs);
+  if (expiresAtMs === null) return { kind: "gone", key };
+  const problem = problemOf(key);
   if (problem !== undefined) return problem;
-  if (replies.some(isKeyChanged)) return { kind: "changed", key, reason: `no longer a ${type}` };
+  if ([page, info].some(isKeyChanged))
+    return { kind: "changed", key, reason: `no longer a ${type}` };
   return {
     kind: "collection",
     key,
@@ -217,16 +219,15 @@ function collectionOf(
         from,
         fetchBytes,
       );
-      await readFieldTtls(redis, [{ key, page }]);
+      await readFieldExpiries(redis, [{ key, page }]);
       return page;
     },
     ...streamPartsOf(redis, key, redis.expect(info)),
-    expiresAtMs: ttlMs === PTTL.persistent ? undefined : performance.now() + ttlMs,
+    expiresAtMs,
   };
 }
 
-function problemOf(key: Buffer, ttlMs: number): ScannedKey | undefined {
-  if (ttlMs === PTTL.missing) return { kind: "gone", key };
+function problemOf(key: Buffer): ScannedKey | undefined {
   const reason = keyBytesProblem(key);
   return reason === undefined ? undefined : { kind: "unsupported", key, reason };
 }

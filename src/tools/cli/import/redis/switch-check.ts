@@ -7,7 +7,6 @@ import { toByteString } from "#base/encoding/utf8.ts";
 import { unquoted } from "#base/encoding/value-bytes.ts";
 import { nearestPolicy } from "#base/keyspace/eviction.ts";
 import { roundBytes } from "#base/text/bytes.ts";
-import { memberFromJson } from "#core/entries/collections/member-json.ts";
 import { CONTAINER_BYTES_MIN } from "#server/config/max-memory.ts";
 import { DiskSizes } from "#server/redis-files/disk-sizes.ts";
 import { memoryOf } from "#server/redis-files/load-sizes.ts";
@@ -20,6 +19,7 @@ import {
   shortageAt,
 } from "#server/redis-server/files/load-limits.ts";
 import { printNote } from "../../io/output.ts";
+import { parseMember } from "../../transfer/expiry.ts";
 import type { Chunk, CollectionKey, StoredEntry } from "../../transfer/operations.ts";
 import type { RedisConnection } from "./connection.ts";
 import type { KeySink } from "./entry-sink.ts";
@@ -69,19 +69,25 @@ export class SwitchCheck implements KeySink {
     this.#redis = redis;
   }
 
-  async add({ key, value: json, raw, ttl }: StoredEntry): Promise<boolean> {
+  async add({ key, value: json, raw, expiresAtMs }: StoredEntry): Promise<boolean> {
     const value = raw ? atob(JSON.parse(json)) : toByteString(unquoted(json));
-    this.#add({ kind: "string", db: 0, key: bytesOfKey(key), expiresAtMs: expiryOf(ttl), value });
+    this.#add({
+      kind: "string",
+      db: 0,
+      key: bytesOfKey(key),
+      expiresAtMs: expiryOf(expiresAtMs),
+      value,
+    });
     return true;
   }
 
   async addChunk({ key, type }: CollectionKey, chunk: Chunk, isWhole: boolean): Promise<boolean> {
     const members = chunk.members.flatMap((text) => {
-      const member = memberFromJson(type, JSON.parse(text));
-      return member ? { ...member, expiresAtMs: expiryOf(member.ttlMs) } : [];
+      const member = parseMember(type, text);
+      return member ? { ...member, expiresAtMs: expiryOf(member.expiresAtMs) } : [];
     });
     const part = { type, members, isFirst: chunk.isFirst, isLast: isWhole };
-    const expiresAtMs = expiryOf(chunk.ttl);
+    const expiresAtMs = expiryOf(chunk.expiresAtMs);
     this.#add({ kind: "members", db: 0, key: bytesOfKey(key), expiresAtMs, ...part });
     return true;
   }
@@ -192,6 +198,6 @@ export class SwitchCheck implements KeySink {
 }
 
 /** Returns a placeholder expiry time. Its value does not affect the size estimates. */
-function expiryOf(ttl: string | number | undefined): number | undefined {
-  return ttl === undefined ? undefined : Number.MAX_SAFE_INTEGER;
+function expiryOf(expiresAtMs: number | undefined): number | undefined {
+  return expiresAtMs === undefined ? undefined : Number.MAX_SAFE_INTEGER;
 }
