@@ -61,6 +61,13 @@ test("a file keeps its mode and owner, regardless of the umask and the name's le
   expect({ code, after, files }).toEqual({ code: 0, after: before, files: [name] });
 });
 
+test("a new backup or export is private, also if the shell has created its file", async () => {
+  const { stdout } =
+    await run(`umask 022; kvnode backup a; kvnode export b.jsonl; kvnode backup - >c
+    ls -l a b.jsonl c | cut -c 1-10`);
+  expect(stdout).toBe("-rw-------\n".repeat(3));
+});
+
 describe("exits with 1 and a one-sentence error for", () => {
   const full = fs.existsSync("/dev/full") ? ["backup -", "export", "get k1", "status"] : [];
   test.each([

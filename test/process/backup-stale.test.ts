@@ -17,7 +17,7 @@ const ENTRIES = [
 ];
 /** The entries as they appear in an export. */
 const EXPORTED = ENTRIES.map((entry) =>
-  "ttl" in entry ? { ...entry, ttl: expect.stringMatching(/^3[56]\d{5}ms$/) } : entry,
+  "ttl" in entry ? { ...entry, ttl: expect.stringMatching(/^until:.*Z$/) } : entry,
 );
 
 async function fill(url: string): Promise<void> {

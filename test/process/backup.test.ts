@@ -9,6 +9,8 @@ import { type HttpGroup, startHttpGroup } from "../support/in-process/http-group
 import { type HttpCluster, startHttpWorkers } from "../support/in-process/http-workers.ts";
 import { KVNODE_COMMAND, runKvnode } from "../support/processes/kvnode-process.ts";
 import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
+import { serveLocally } from "../support/stand-ins/local-server.ts";
 
 const newDirectory = temporaryDirectories();
 const stores: { stop(): Promise<void> }[] = [];
@@ -97,6 +99,90 @@ describe("a backup", () => {
     const mixed = await runKvnode(["restore", file, "--node", to.leader.url]);
     expectExit(mixed, 1, "into an empty group");
     expect(await contentsOf(to.leader.url)).toEqual([{ key: "own", value: 1 }]);
+  });
+});
+
+test("a key or field expires at its Unix time, after a backup or any export", async () => {
+  const { leader } = await newGroup();
+  const [soonMs, lateMs] = [Date.now() + 2_500, Date.UTC(2100, 0, 1)];
+  const timed = (prefix: string) => [
+    { [prefix]: "soon", value: "", expiresAtMs: soonMs },
+    { [prefix]: "late", value: "", expiresAtMs: lateMs },
+  ];
+  const hash = { load: "hash", type: "hash", members: timed("field") };
+  await call("POST", `${leader.url}/batch`, { do: timed("put") });
+  const directory = newDirectory();
+  const save = async (name: string, ...flags: string[]) => {
+    const command = name.endsWith("kvbackup") ? "backup" : "export";
+    await runKvnode([command, join(directory, name), "--node", leader.url, ...flags]);
+    return name;
+  };
+  const table = await save("a.csv");
+  await call("POST", `${leader.url}/batch`, { do: [hash] });
+  const names = await Promise.all([
+    save("a.kvbackup"),
+    save("a.jsonl"),
+    save("a.resp", "--format", "resp"),
+  ]);
+  await waitUntil(() => Date.now() > soonMs);
+  const load = async (name: string) => {
+    const { url } = (await newGroup()).leader;
+    const command = name.endsWith("kvbackup") ? "restore" : "import";
+    const loaded = await runKvnode([command, join(directory, name), "--node", url]);
+    expect(loaded.code, loaded.stderr).toBe(0);
+    const { stdout } = await runKvnode(["export", "--format", "json", "--node", url]);
+    const ttl = "until:2100-01-01T00:00:00.000Z";
+    const hashes = [{ key: "hash", type: "hash", members: [{ field: "late", value: "", ttl }] }];
+    const expected = [...(name === table ? [] : hashes), { key: "late", value: "", ttl }];
+    expect(JSON.parse(stdout), name).toEqual(expected);
+  };
+  await Promise.all([table, ...names].map(load));
+});
+
+describe("another client's write during a restore", () => {
+  /** Restores a list of two chunks and a string, and writes before the batch that has `text`. */
+  async function restoreBeside(text: string, write: object) {
+    const file = join(newDirectory(), "backup");
+    const [source, { leader }] = await Promise.all([newGroup(), newGroup()]);
+    const members = Array.from({ length: 1_500 }, () => ({ value: "job" }));
+    const jobs = { load: "jobs", type: "list", members, ttl: "1h" };
+    for (const one of [jobs, jobs, { put: "stock", value: 10 }]) {
+      await call("POST", `${source.leader.url}/batch`, { do: [one] });
+    }
+    await runKvnode(["backup", file, "--node", source.leader.url]);
+    using proxy = serveLocally(async (request) => {
+      const { method, headers } = request;
+      const body = await request.text();
+      const { pathname, search } = new URL(request.url);
+      if (`${pathname}${body}`.includes(text)) {
+        await call("POST", `${leader.url}/batch`, { do: [write] });
+      }
+      return fetch(leader.url + pathname + search, { method, headers, ...(body && { body }) });
+    });
+    const finished = await runKvnode(["restore", file, "--node", proxy.url.origin]);
+    const get = async (key: string) => (await call("GET", `${leader.url}/kv/${key}`)).body;
+    return { finished, get };
+  }
+
+  test("stays, and fails the restore if the key was still to be written", async () => {
+    const { finished, get } = await restoreBeside('"put":"stock"', { put: "stock", value: 9 });
+    expectExit(finished, 1, 'Another client has written "stock"');
+    expect(await get("stock")).toMatchObject({ value: 9 });
+  });
+
+  test("fails the restore if it deletes a collection between two chunks", async () => {
+    const { finished, get } = await restoreBeside('"expiresAtMs"', { delete: "jobs" });
+    expectExit(finished, 1, 'has removed "jobs"');
+    expect(await get("jobs")).toMatchObject({ error: "not_found" });
+  });
+
+  test("stays, and is reported if the key was restored before", async () => {
+    const { finished, get } = await restoreBeside("/databases", { put: "stock", value: 9 });
+    expect([finished.code, finished.stderr]).toEqual([
+      0,
+      expect.stringContaining('has written 1 key during the restore, such as "stock"'),
+    ]);
+    expect(await get("stock")).toMatchObject({ value: 9 });
   });
 });
 

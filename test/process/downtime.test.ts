@@ -1,11 +1,12 @@
 /** TTLs on real nodes that are all killed and then restarted from their disks. */
 import { expect, test } from "bun:test";
 import { join } from "node:path";
+import { readUntil } from "#base/text/until.ts";
 import { dial, redisNodes } from "../redis/nodes.ts";
 import { hasMovableClock, MovableClock } from "../support/faults/movable-clock.ts";
 import { call } from "../support/http/call.ts";
 import { logged } from "../support/processes/guarded-nodes.ts";
-import { type GroupNode, stopAll } from "../support/processes/kvnode-process.ts";
+import { type GroupNode, runKvnode, stopAll } from "../support/processes/kvnode-process.ts";
 import { FULL_SUITE } from "../support/runner/tier.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
 
@@ -74,6 +75,15 @@ test.if(FULL_SUITE)("sessions that expire while the group is off come back nowhe
   await waitUntil(async () => (await get("/long")).status === 200, { what: "a local read" });
   expect((await get(`/${SESSIONS[0]}`)).status).toBeOneOf([404, 503]);
   expect((await get("")).body.items).toMatchObject([{ key: "long" }]);
+
+  const { stdout } = await runKvnode(["export", "--stale", "--node", alone.url]);
+  const expiryOf = (line: string) => readUntil(JSON.parse(line).ttl) ?? Infinity;
+  expect(
+    stdout
+      .trim()
+      .split("\n")
+      .filter((it) => expiryOf(it) > Date.now()),
+  ).toHaveLength(1);
 
   const restarted = [alone, nodes.start(group[0].env), nodes.start(group[2].env)];
   await Promise.all(restarted.map(expectSessionsGone));

@@ -15,8 +15,8 @@ function outageBefore(node: string, kind: "holds" | "refuses") {
   const server = serveLocally(async (request) => {
     const { method, headers } = request;
     const body = await request.text();
-    // A restore begins with a probe.
-    if (/"ttl":"\d{7}/.test(body)) outage.startMs = Math.min(outage.startMs, performance.now());
+    if (/"ttl":"\d{7}|"expiresAtMs"/.test(body))
+      outage.startMs = Math.min(outage.startMs, performance.now());
     const leftMs = outage.startMs + OUTAGE_MS - performance.now();
     if (leftMs > 0 && leftMs <= OUTAGE_MS) {
       if (kind === "refuses") return Response.json({ error: "recovering" }, { status: 503 });
@@ -45,10 +45,9 @@ test.if(hasReference())("in imports and restores", async () => {
   const setMs = performance.now();
   const [backup, file] = ["backup", "keys.jsonl"].map((it) => `${fleet.newDirectory()}/${it}`);
   await runKvnode(["backup", `${backup}`, "--node", original.url]);
-  writeFileSync(
-    `${file}`,
-    (await runKvnode(["export", "--format", "jsonl", "--node", original.url])).stdout,
-  );
+  const exported = await runKvnode(["export", "--format", "jsonl", "--node", original.url]);
+  // Only a duration, which a person may write, depends on when its batch is applied.
+  writeFileSync(`${file}`, exported.stdout.replace(/until:[^"]+/g, `${TTL_MS}ms`));
 
   const run = async (
     args: string[],
@@ -74,9 +73,11 @@ test.if(hasReference())("in imports and restores", async () => {
     run(["import", `${file}`, "--db", "2"], imported, 2, "holds"),
   ]);
   const toleranceMs = OUTAGE_MS / 2;
-  for (const end of fromRedis.ends) expect(Math.abs(end - setMs)).toBeLessThan(toleranceMs);
+  for (const end of [...fromRedis.ends, ...fromBackup.ends]) {
+    expect(Math.abs(end - setMs)).toBeLessThan(toleranceMs);
+  }
   // The TTLs in a file count from the first write.
-  for (const { ends, outageMs } of [fromBackup, fromFile]) {
-    for (const end of ends) expect(end).toBeWithin(setMs - toleranceMs, outageMs + toleranceMs);
+  for (const end of fromFile.ends) {
+    expect(end).toBeWithin(setMs - toleranceMs, fromFile.outageMs + toleranceMs);
   }
 });

@@ -76,7 +76,12 @@ describe("with a cluster", () => {
     const client = await emptied(workers[0]);
     await client.function("LOAD", sourceOf("old", "shop"));
     const lineFor = (name: string, value?: string) =>
-      [...lineOf({ key: LIBRARY_PREFIX + name, value } as Entry, new Replica(), 0)].join("");
+      [
+        ...lineOf({ key: LIBRARY_PREFIX + name, value } as Entry, new Replica(), {
+          clockMs: 0,
+          originMs: 0,
+        }),
+      ].join("");
     const lines = [lineFor("shop", sourceOf("shop")), lineFor("raw", BINARY.toString("latin1"))];
     const file = `${lines.join("")}${lineFor("old")}{"key":"key","value":1}\n`;
     const { stderr } = await run(workers[1], ["import", "-", "--dry-run"], file);

@@ -54,13 +54,8 @@ export class Stages implements AsyncDisposable {
     }
   }
 
-  /** The databases in which the states have left keys. */
-  async databases(): Promise<string[]> {
-    return `${await this.#redis.ask("INFO keyspace")}`.match(/(?<=^db)\d+/gm) ?? [];
-  }
-
   /** The fleet has exactly Redis's data, whose times may have shifted by up to `shiftMs`. */
-  async check(fleet: Fleet, { shiftMs = 0, hasLibraries = true } = {}): Promise<void> {
+  async check(fleet: Fleet, { shiftMs = 0 } = {}): Promise<void> {
     const entry = await fleet.entry();
     if (fleet.isPartitioned) await untilReplicated(fleet.replicas);
     const { keys, libraries } = await dumpServer(entry.redisPort, {}, (database) => {
@@ -74,7 +69,7 @@ export class Stages implements AsyncDisposable {
       expect(keys[name], `${name}, ${when}`).toEqual(withErrors(key, CLOCK_ERROR_MS + shiftMs));
     }
     const own = libraries.filter((source) => !source.startsWith(SAMPLE_LIBRARY));
-    expect(own, when).toEqual(hasLibraries ? expected.libraries : []);
+    expect(own, when).toEqual(expected.libraries);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -1,4 +1,4 @@
-/** The last release reads this build's backups, exports and Redis files, but no directory. */
+/** The last release reads this build's backups and Redis files, but no directory. */
 import { Database } from "bun:sqlite";
 import { describe, expect, test } from "bun:test";
 import { copyFileSync, existsSync, readdirSync, readFileSync, renameSync, statSync } from "node:fs";
@@ -48,32 +48,22 @@ describe.if(isAvailable)("the way back to the last release is open", () => {
       await using stages = await Stages.start();
       const source = await fill(DEPLOYMENTS[deployment](), stages);
 
-      /** Copies the whole store, or the parts that these flags select. */
-      const copy = async (
-        [save, load]: [string, string],
-        name: string,
-        parts = [[] as string[]],
-      ) => {
+      const copy = async ([save, load]: [string, string], name: string) => {
         const target = singleOf(PATIENT);
         await target.open(commandOf(PREVIOUS));
         const entry = await target.entry();
         const startedAtMs = performance.now();
-        for (const flags of parts) {
-          const file = join(newDirectory(), name);
-          await runCli("this build", save, file, ...flags, "--node", source.url);
-          await runCli(PREVIOUS, load, file, ...flags, "--node", entry.url);
-        }
-        // A restored TTL resumes with the time that was left at the backup.
+        const file = join(newDirectory(), name);
+        await runCli("this build", save, file, "--node", source.url);
+        await runCli(PREVIOUS, load, file, "--node", entry.url);
+        // That release resumes a restored TTL with the time that was left at the backup.
         const shiftMs = performance.now() - startedAtMs;
-        await stages.check(target, { shiftMs, hasLibraries: !name.endsWith(".jsonl") });
+        await stages.check(target, { shiftMs });
         if (save === "backup") await checkRestored(PREVIOUS, entry, "sample");
         await target.killAll();
       };
       await copy(["backup", "restore"], "data.kvbackup");
       await copy(["export", "import"], "dump.rdb");
-      if (!LONG_SUITE) return;
-      const databases = (await stages.databases()).map((number) => ["--db", number]);
-      await copy(["export", "import"], "data.jsonl", databases);
     },
     UPGRADE_MS,
   );

@@ -24,11 +24,13 @@ const DROPPED_MAX = 200_000;
  *
  * If the replica lacks some writes at the end, `wholeUpTo` returns a sequence number up to which it
  * has all of them. The walk then ends with the repairs that a forced election would make.
+ * `originMs` is as in `readChange`.
  */
 export function* walkForBackup(
   replica: Replica,
   clockMs: () => number,
   wholeUpTo: () => number | undefined = () => undefined,
+  originMs?: () => number | undefined,
 ): Generator<ReadEntry | undefined> {
   // Keep the flush marks from the start of the walk. A follower that receives writes out of order
   // may see a mark deleted while it still has keys that the mark hides.
@@ -39,7 +41,7 @@ export function* walkForBackup(
     const isData = isMemberKey(key)
       ? !isChunkKey(key) && replica.hasVisibleOwner(idOfMember(key), flushMarks)
       : (!isInternal(key) || isLibraryKey(key)) && !flushMarks?.hides(entry);
-    return isData ? readChange(entry, clockMs) : undefined;
+    return isData ? readChange(entry, clockMs, originMs) : undefined;
   };
   let position = replica.newest;
   const { removals } = replica;

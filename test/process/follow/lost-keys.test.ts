@@ -7,7 +7,7 @@ import { contentsOf } from "./contents.ts";
 import { followServers, repeat } from "./servers.ts";
 
 const { connect, redis, redisCluster, kvnode, relay, start, follow, repeating } = followServers();
-/** Far more than the import's sample, and more than a page of names. */
+/** More than a page of names, and more than a batch. */
 const KEYS = 2_500;
 const COMPARING = "Comparing names";
 const LIBRARY = "#!lua name=shop\nredis.register_function('one', function() return 1 end)";
@@ -82,8 +82,32 @@ describe.if(hasReference())("another client", () => {
   test("deletes a key and adds two", async () => {
     const { to, running } = await following();
     await to.client.multi().del("key:7").mset("a", 1, "b", 1).exec();
-    await expectCurrent(running, 1);
+    expect(await expectCurrent(running, 1)).toContain('has added keys to kvnode, such as "a"');
     expect(await to.client.mget("key:7", "a")).toEqual(["value:7", "1"]);
+  });
+
+  test.each([
+    ["node", "set key:7 trial"],
+    ["node", "expire key:7 3600"],
+    ["cluster", "append key:7 trial"],
+  ] as const)("changes one key of a %s: %s", async (kind, command) => {
+    const { to, running } = await following(kind);
+    const [name = "", ...args] = command.split(" ");
+    await to.client.call(name, ...args);
+    const written = await to.client.get("key:7");
+    await expectFailure(running, 'Another client has changed "key:7" in kvnode');
+    expect(await to.client.get("key:7")).toBe(written);
+  });
+
+  test("writes a key just before the import does", async () => {
+    const [from, to] = await Promise.all([redis(), kvnode()]);
+    await from.client.set("stock", 10);
+    const via = await relay(from, async (request) => {
+      if (request.includes("\r\nget\r\n")) await to.client.set("stock", 9);
+    });
+    const { code, stderr } = await start(via, to).finished;
+    expect([code, stderr]).toEqual([1, expect.stringContaining('has changed "stock"')]);
+    expect(await to.client.get("stock")).toBe("9");
   });
 
   test("flushes, and adds as many other keys", async () => {

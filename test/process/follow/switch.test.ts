@@ -1,6 +1,7 @@
 /** The end of a follow: the guide's rehearsal and switch, and what counts as a late write. */
 import { describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
+import { call } from "../../support/http/call.ts";
 import { startKvnode } from "../../support/processes/kvnode-process.ts";
 import { hasReference, type Reference } from "../../support/processes/references.ts";
 import { runShell } from "../../support/processes/shell.ts";
@@ -8,7 +9,7 @@ import { byTier } from "../../support/runner/tier.ts";
 import { contentsOf } from "./contents.ts";
 import { FOLLOWING, followServers, HOST, keepWriting, repeat } from "./servers.ts";
 
-const { connect, redis, kvnode, follow, repeating } = followServers();
+const { connect, redis, kvnode, relay, start, follow, repeating } = followServers();
 const GUIDE = readFileSync(`${import.meta.dir}/../../../docs/redis/moving-to-a-group.md`, "utf8");
 const [CURRENT, WRITTEN] = ["the copy is current", "Keys were still being written"];
 
@@ -130,4 +131,15 @@ test.if(hasReference())("a queue that is empty whenever it is read has a late wr
   const { code, stderr } = await running.stop();
   await stopWriting();
   expect([code, stderr]).toEqual([0, expect.stringMatching(/still being written.*"jobs"/)]);
+});
+
+test("a source that is kvnode must lead, and its HTTP writers count as late", async () => {
+  const [from, to] = await Promise.all([kvnode("group"), kvnode()]);
+  const refused = await start({ url: `redis://${HOST}:${from.port}` }, to).finished;
+  expect([refused.code, refused.stderr]).toEqual([1, expect.stringContaining("is a follower")]);
+
+  const add = () => call("PATCH", `${from.nodes[1]?.url}/kv/orders`, { add: 1 });
+  const via = await relay({ port: Number(from.first.env.REDIS_PORT) }, add);
+  const { code, stderr } = await (await follow(via, to)).stop();
+  expect([code, stderr]).toEqual([0, expect.stringMatching(/still being written.*"orders"/)]);
 });

@@ -12,7 +12,7 @@ import { withErrors } from "../../upgrade/stages.ts";
 
 /** Every type in three databases, with TTLs of keys and fields, and function libraries. */
 const DATASET = { keysPerType: 1, largeSize: 200, hasFieldTtls: true };
-/** TTLs pause while a node without a leader is down, and between a backup and its restore. */
+/** TTLs pause while a node without a leader is down. */
 const TTL_SHIFT_MS = 120_000;
 
 export const directoryOf = ({ env }: Place) => String(env.DATA_DIR);

@@ -219,9 +219,9 @@ for (const server of ["Redis 8", "Valkey"] as const) {
       const port = await nodes.reference(server);
       const source = await emptied(port);
       await source.hset("h", "a", "1");
-      await source.call("ACL", "SETUSER u on >p ~* +@read +@connection -hpttl".split(" "));
+      await source.call("ACL", "SETUSER u on >p ~* +@read +@connection -hpexpiretime".split(" "));
       const from = ["import", "--from", `redis://u:p@127.0.0.1:${port}`];
-      const stderr = expect.stringContaining("+hpttl");
+      const stderr = expect.stringContaining("+hpexpiretime");
       expect(await attempt(leader, from)).toMatchObject({ code: 1, stderr });
     });
   });

@@ -22,8 +22,9 @@
  * checksum in the last line covers all bytes before that line. While a worker receives a large
  * value, it sends spaces: after `{"in":`, or at the end of another line that is not a reset.
  *
- * If the backup was read from a leader, each "ends" is preceded by "unixMs", the same expiry as a
- * Unix time, as PEXPIRETIME shows it. Without that field, the expiry is "made" plus "ends".
+ * If the backup was read from a leader, or from a restarted node whose clock lacks its downtime,
+ * each "ends" is preceded by "unixMs", the same expiry as a Unix time, as PEXPIRETIME shows it.
+ * Without that field, the Unix time is "made" plus "ends".
  *
  * Members come in any order, before or after their key, and list elements have a "position".
  * Members of an ID that no key has at the end are ignored.

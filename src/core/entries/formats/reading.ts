@@ -15,8 +15,8 @@ export interface ReadEntry extends Value, Version, Pick<WalkedEntry, "passed"> {
   /** The remaining TTL in milliseconds. Absent if the key does not expire. */
   readonly ttlMs?: number | undefined;
   /**
-   * The Unix time from which the entry's TTLs count. Set if a leader has read the entry for a watch
-   * or backup.
+   * The Unix time from which the entry's TTLs count. Set in a watch or backup, if the node leads,
+   * or has restarted and can't tell that time from its wall clock.
    */
   readonly readAtMs?: number | undefined;
   /** The size of the stored value, if a listing left it out. */

@@ -75,6 +75,15 @@ export class ClockKeeper {
     return this.#restart !== undefined;
   }
 
+  /**
+   * The Unix time at which the group clock read 0, by the stored reading. It is set only while the
+   * clock may lack the downtime, because the wall clock would then give expiry times that are late.
+   */
+  get storedOriginMs(): number | undefined {
+    const stored = this.restarted ? this.#stored : undefined;
+    return stored && stored.timeOfDayMs - stored.clockMs;
+  }
+
   /** The group clock in ms, as known to this node. */
   read(): number {
     if (this.#unix !== undefined) return this.#unix.read();

@@ -137,9 +137,10 @@ export class GroupReads {
       const { watermark, commitWatermark } = state.replica === replica ? state.kept : kept;
       return replica.newest > watermark ? commitWatermark : undefined;
     };
+    const walk = walkForBackup(replica, this.clockMs, wholeUpTo, () => state.clock.storedOriginMs);
     return {
       isPartial: leader === undefined && kept.partlyApplied === true,
-      entries: this.#withWholeStrings(replica, walkForBackup(replica, this.clockMs, wholeUpTo)),
+      entries: this.#withWholeStrings(replica, walk),
     };
   }
 

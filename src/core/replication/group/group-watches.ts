@@ -80,7 +80,7 @@ export class GroupWatches {
 
   #feedSource(): FeedSource {
     const state = this.#state;
-    const originMs = () => state.leader?.engine.clockOriginMs;
+    const originMs = () => state.clock.storedOriginMs ?? state.leader?.engine.clockOriginMs;
     return {
       get replica() {
         return state.contents.replica;

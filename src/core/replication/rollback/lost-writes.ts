@@ -52,7 +52,7 @@ export interface LostWritesHost {
   readonly rolledBack: boolean;
   readonly roster: { readonly removed: boolean };
   readonly options: GroupOptions;
-  readonly clock: { read(): number };
+  readonly clock: { read(): number; readonly storedOriginMs: number | undefined };
   schedule(): void;
   possibleLoss(sentence: string): void;
 }
@@ -245,10 +245,12 @@ export class LostWrites {
   }
 
   *#append(file: OperatorFile, entries: readonly Entry[], { replica }: ReplicaContents): Steps {
-    const clockMs = this.#state.clock.read();
+    const { clock, options } = this.#state;
+    const clockMs = clock.read();
+    const originMs = clock.storedOriginMs ?? options.clock.timeOfDayMs() - clockMs;
     let text = "";
     for (const entry of entries) {
-      for (const part of lineOf(entry, replica, clockMs)) {
+      for (const part of lineOf(entry, replica, { clockMs, originMs })) {
         text += part;
         if (text.length < PAGE_BUDGET || !hasMetadata(entry.type)) continue;
         file.append(text);

@@ -1,6 +1,7 @@
 /** Decides which writes of an old state a newer one lacks, and formats them. This file is pure. */
 
 import { keyFields } from "#base/encoding/binary-keys.ts";
+import { formatUntil } from "#base/text/until.ts";
 import { RECORDS } from "../../entries/collections/group-records.ts";
 import { chunkOf, membersIn } from "../../entries/collections/member-chunks.ts";
 import type { CollectionMember } from "../../entries/collections/member-entry.ts";
@@ -77,24 +78,29 @@ function isMissing(entry: Entry, fork: Fork, lookup: Lookup | undefined): boolea
 
 /**
  * Yields, in parts, the line that restores this entry with `kvnode import`. An expired entry counts
- * as deleted. `replica` supplies the members of a collection and the chunks of a string.
+ * as deleted. `replica` supplies the members of a collection and the chunks of a string. `originMs`
+ * is the Unix time at which the group clock read 0.
  */
-export function* lineOf(entry: Entry, replica: Replica, clockMs: number): Generator<string> {
+export function* lineOf(
+  entry: Entry,
+  replica: Replica,
+  { clockMs, originMs }: { clockMs: number; originMs: number },
+): Generator<string> {
   if (isLibraryKey(entry.key)) return yield libraryLineOf(entry);
   const database = databaseOf(entry.key);
   const db = database === 0 ? "" : `,"db":${database}`;
   const key = JSON.stringify(keyFields(clientKey(entry.key))).slice(1, -1) + db;
-  const ttlMs = Math.ceil((entry.expiresAtMs ?? Number.POSITIVE_INFINITY) - clockMs);
-  const ttl = Number.isFinite(ttlMs) ? `,"ttl":"${ttlMs}ms"` : "";
-  if (entry.value === undefined || ttlMs <= 0) yield `{${key},"deleted":true}\n`;
+  const until = (atMs?: number) => atMs && formatUntil(originMs + atMs);
+  const ttl = entry.expiresAtMs ? `,"ttl":"${until(entry.expiresAtMs)}"` : "";
+  const hasExpired = (entry.expiresAtMs ?? Number.POSITIVE_INFINITY) <= clockMs;
+  if (entry.value === undefined || hasExpired) yield `{${key},"deleted":true}\n`;
   else if (isCollection(entry.type)) {
     const { id, extra, isPacked, ends } = parseMetadata(entry.value);
     yield `{${key},${typeFields(entry.type, entry.value)}${ttl},"members":[`;
     let separator = "";
     for (const member of isPacked ? new PackedMembers(extra).all() : membersOf(id, replica, ends)) {
-      // An expired field gets 1 ms, because an import refuses a hash without fields.
-      const ttlMs = member.expiresAtMs && Math.max(1, Math.ceil(member.expiresAtMs - clockMs));
-      yield separator + JSON.stringify(memberToJson(entry.type, { ...member, ttlMs }));
+      const json = { ...memberToJson(entry.type, member), ttl: until(member.expiresAtMs) };
+      yield separator + JSON.stringify(json);
       separator = ",";
     }
     yield "]}\n";

@@ -7,7 +7,7 @@ import { kvnode, kvnodeAtNode } from "#base/text/terms.ts";
 import { size } from "#base/text/words.ts";
 import { type BackupEnd, isLibraryLine, isMemberLine, RESET } from "#core/contracts/api/backup.ts";
 import { count, Progress, printable, printJson, printLine, printNote } from "../io/output.ts";
-import { IndeterminateError, isIndeterminate } from "../nodes/errors.ts";
+import { asFailure, IndeterminateError, isIndeterminate } from "../nodes/errors.ts";
 import type { NodeClient } from "../nodes/node-client.ts";
 import { requestAtLeader } from "../nodes/reach.ts";
 import { refusal } from "../nodes/replies.ts";
@@ -27,6 +27,8 @@ import { PARTIAL_WARNING } from "../transfer/download.ts";
 import type { Expiring } from "../transfer/expiry.ts";
 import { loadLibraries } from "../transfer/libraries.ts";
 import { deleteOperation, putOperation } from "../transfer/operations.ts";
+import { OwnWrites } from "../transfer/own-writes.ts";
+import { ConflictError, reportOtherWrites, restoreGuard } from "../transfer/restored-keys.ts";
 
 interface RestoreOptions extends ClientOptions {
   readonly verify?: boolean;
@@ -84,9 +86,17 @@ async function restore(file: string, options: RestoreOptions): Promise<void> {
     const problem = `No key was restored, because the function library ${name} was not loaded.`;
     throw new CommandError(`${problem} ${message}`, exitCode);
   }
-  const { entries, expired } = await writeAll(client, source, check);
+  const writer = await BulkWriter.at(client, { distinct: false });
+  using own = new OwnWrites(() => writer.nowMs);
+  writer.guard = restoreGuard(own);
+  const { entries, expired } = await writeAll(writer, source, check);
+  const changedByOthers = await reportOtherWrites(client, own).catch((error: unknown) => {
+    const problem = "The restored keys were not checked for later writes of other clients.";
+    printNote(`${problem} ${asFailure(error).message}`);
+  });
   if (expired > 0) printNote(`Left out ${count(expired, "expired entry", "expired entries")}.`);
-  if (options.json) printJson({ file, entries, expired: expired || undefined, libraries });
+  const rare = { expired: expired || undefined, changedByOthers: changedByOthers || undefined };
+  if (options.json) printJson({ file, entries, libraries, ...rare });
   else printNote(`Restored ${count(entries, "entry", "entries")}${withLibraries(check)}.`);
 }
 
@@ -104,8 +114,7 @@ async function refuseUnlessEmpty(client: NodeClient): Promise<void> {
 }
 
 /** Resolves with the numbers of entries that were written, and that had expired. */
-async function writeAll(client: NodeClient, source: BackupSource, check: BackupCheck) {
-  const writer = await BulkWriter.at(client, { distinct: false });
+async function writeAll(writer: BulkWriter, source: BackupSource, check: BackupCheck) {
   const [times, startMs] = [check.times(), writer.nowMs];
   const expiryOf = (ending: Ending) => expiryIn(times, ending, startMs);
   let expired = 0;
@@ -116,6 +125,13 @@ async function writeAll(client: NodeClient, source: BackupSource, check: BackupC
     return { entries: writer.written, expired };
   } catch (error) {
     if (!(error instanceof CommandError)) throw error;
+    await writer.drain();
+    if (error instanceof ConflictError) {
+      throw new CommandError(
+        `${error.message} The restore is incomplete: stop the clients, back up this store if you ` +
+          "need their writes, and start again with an empty one.",
+      );
+    }
     if (writer.written === 0 && error.exitCode !== EXIT.indeterminate) throw error;
     // Advice for a single write does not apply.
     const cause = error instanceof IndeterminateError ? `${error.problem}.` : error.message;

@@ -9,10 +9,10 @@ import {
 } from "#base/encoding/binary-keys.ts";
 import { findUnkeepable } from "#base/encoding/json-text.ts";
 import { readDuration, readMs } from "#base/text/duration.ts";
+import { readUntil, UNTIL } from "#base/text/until.ts";
 import { checkKey, keyOfBytes } from "#core/contracts/requests/keys.ts";
 import { TTL_MS_MAX, TTL_YEARS_MAX } from "#core/contracts/requests/transaction.ts";
 import { selectedDatabase } from "../nodes/database.ts";
-import { readUntil, UNTIL } from "../transfer/expiry.ts";
 import { largestMemberOf, valueBytesOf } from "../transfer/operations.ts";
 import type { ByteFile } from "./byte-file.ts";
 import { type FileEntry, quote, WrongFile } from "./input-file.ts";

@@ -10,6 +10,7 @@ import {
 } from "#base/keyspace/collection-types.ts";
 import { LAST_DATABASE, parseDatabase } from "#base/keyspace/databases.ts";
 import { kvnode } from "#base/text/terms.ts";
+import { readUntil } from "#base/text/until.ts";
 import { parentOf } from "#core/entries/collections/group-records.ts";
 import { exampleFor, isRecord, memberFromJson } from "#core/entries/collections/member-json.ts";
 import {
@@ -18,7 +19,7 @@ import {
   historyFromJson,
   readHistory,
 } from "#core/entries/collections/stream-history.ts";
-import { readUntil, withExpiry } from "../transfer/expiry.ts";
+import { withExpiry } from "../transfer/expiry.ts";
 import type { Contents } from "../transfer/operations.ts";
 import { ttlProblem, withTtlUnit } from "./check-entries.ts";
 import { addLibrary } from "./file-libraries.ts";

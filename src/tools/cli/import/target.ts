@@ -26,12 +26,10 @@ type Status = StatusAnswer & Partial<Pick<WorkerStatus, "cluster" | "primaries" 
 export interface ListedKey {
   readonly key: string;
   readonly keyBase64?: string;
-  /** A string's value is in one of these two, if the listing has values. */
-  readonly value?: unknown;
-  readonly base64?: string;
-  /** Only a collection has these two. */
+  readonly version: string;
+  readonly ttl?: string;
+  /** Only a collection has a type. */
   readonly type?: string;
-  readonly size?: number;
 }
 
 interface Listing {
@@ -66,27 +64,24 @@ export class Target {
     return target;
   }
 
-  /** Yields the names of all keys as byte strings, in pages that are not empty. */
-  async *names(): AsyncGenerator<string[]> {
+  /** Yields all keys of the selected database without their values, in pages that are not empty. */
+  async *pages(): AsyncGenerator<readonly ListedKey[]> {
     for (let after: string | null | undefined; after !== null; ) {
       const path = pathWith("/kv", { limit: 1_000, values: false, after });
-      const { items, next }: Listing = await this.#atLeader((node) => node.get(path));
-      if (items.length > 0) yield items.map(nameOf);
+      const { items, next }: Listing = await this.atLeader((node) => node.get(path));
+      if (items.length > 0) yield items;
       after = next;
     }
   }
 
-  /** Looks up a name with a listing, which unlike a read can leave out a large value. */
-  async find(name: string, { values }: { values: boolean }): Promise<ListedKey | undefined> {
-    const prefix = Buffer.from(name, "latin1").toString("base64url");
-    const path = pathWith("/kv", { prefix, keyEncoding: "base64", limit: 1, values });
-    const { items }: Listing = await this.#atLeader((node) => node.get(path));
-    return items.find((it) => nameOf(it) === name);
+  /** Like `pages`, for the keys' names, as byte strings. */
+  async *names(): AsyncGenerator<string[]> {
+    for await (const items of this.pages()) yield items.map(nameOf);
   }
 
   /** Counts the keys of the selected database, without a scan if the nodes keep such a count. */
   countKeys(): Promise<number> {
-    return this.#atLeader(async (node) => {
+    return this.atLeader(async (node) => {
       const reply = await node.request({ path: "/databases" });
       // An ACL user without SELECT may not list the databases.
       if (reply.status === 403) return countByScan(node);
@@ -102,7 +97,7 @@ export class Target {
 
   /** Throws if keys that were confirmed may be gone. */
   async check(): Promise<void> {
-    for (const status of await this.#atLeader((node) => this.#survey(node))) {
+    for (const status of await this.atLeader((node) => this.#survey(node))) {
       const loss = lossBetween(this.#seen.get(status.node) ?? status, status, this.#databases);
       if (loss !== undefined) throw new CommandError(`The node ${status.node} ${loss}.`);
       this.#seen.set(status.node, status);
@@ -129,7 +124,7 @@ export class Target {
    * Runs `read` at the leader, because a follower may lack acknowledged keys. Like a write, it is
    * retried during a failover.
    */
-  #atLeader<T>(read: (node: NodeClient) => Promise<T>): Promise<T> {
+  atLeader<T>(read: (node: NodeClient) => Promise<T>): Promise<T> {
     const { client } = this;
     const attempt = async () => {
       const { role, leader } = await client.status();

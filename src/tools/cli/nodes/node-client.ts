@@ -192,10 +192,14 @@ export function keyPath(key: string, query: Query = {}): string {
 }
 
 /** Yields the pages of `GET /kv`, each when it is asked for. */
-export async function* listPages(client: NodeClient, query: Query): AsyncGenerator<Reply> {
+export async function* listPages(
+  client: NodeClient,
+  query: Query,
+  db = selectedDatabase(),
+): AsyncGenerator<Reply> {
   for (let { after } = query; ; ) {
     const path = pathWith("/kv", { ...query, after });
-    const reply = await requestKeys(client, { path, isLong: true });
+    const reply = await requestKeys(client, { path, db, isLong: true });
     if (!reply.ok) throw refusal(reply);
     yield reply;
     if (typeof reply.body.next !== "string") return;

@@ -12,6 +12,7 @@ import {
   type BackupHead,
   RESET,
 } from "#core/contracts/api/backup.ts";
+import { TTL_MS_MAX } from "#core/contracts/requests/transaction.ts";
 import { AFTER_CHUNK } from "#core/entries/collections/member-chunks.ts";
 import type { CollectionMember } from "#core/entries/collections/member-entry.ts";
 import { ID_LENGTH, typeOfId } from "#core/entries/collections/metadata.ts";
@@ -130,7 +131,7 @@ export interface Times {
  */
 export function expiryIn(times: Times, { endsMs, unixMs }: Ending, nowMs = 0): Expiring | null {
   if (typeof endsMs !== "number") return {};
-  const expiresAtMs = unixMs ?? times.madeMs + endsMs;
+  const expiresAtMs = unixMs ?? times.madeMs + Math.min(endsMs, times.momentMs + TTL_MS_MAX);
   return endsMs > times.momentMs && expiresAtMs > nowMs ? { expiresAtMs } : null;
 }
 
@@ -241,10 +242,9 @@ export class BackupCheck {
 
   /** Call it once the whole backup has been added. */
   times(): Times {
-    const madeMs = Date.parse(this.head?.made ?? "");
-    if (Number.isNaN(madeMs))
-      throw this.#wrong("does not say when it was made: use another backup");
-    return { madeMs, momentMs: this.end().moment };
+    const momentMs = this.end().moment;
+    // Every release writes `made`, but another program's file may have only the TTLs to go by.
+    return { madeMs: Date.parse(this.head?.made ?? "") || Date.now() - momentMs, momentMs };
   }
 
   #readHead(bytes: Buffer): BackupHead {

@@ -8,7 +8,8 @@
  */
 
 import { randomUUID } from "node:crypto";
-import { isBinaryKey, keyToBase64 } from "#base/encoding/binary-keys.ts";
+import { exactKey, isBinaryKey, keyToBase64 } from "#base/encoding/binary-keys.ts";
+import { invariant } from "#base/invariant.ts";
 import { CommandError, EXIT } from "#base/process/exit-code.ts";
 import type { StatusAnswer, WorkerStatus } from "#core/contracts/api/status.ts";
 import { partitionIn } from "#core/contracts/protocol/placement.ts";
@@ -21,6 +22,7 @@ import type { CommandRequest, NodeClient } from "../nodes/node-client.ts";
 import { requestAtLeader } from "../nodes/reach.ts";
 import { refusal } from "../nodes/replies.ts";
 import { retry } from "../nodes/retry.ts";
+import type { OwnWrites } from "./own-writes.ts";
 
 /** One operation of a batch, as JSON text. */
 export interface BulkOperation {
@@ -33,6 +35,11 @@ export interface BulkOperation {
   readonly members?: number;
   /** Set if the operation must not count as a new key in `written`, like a later chunk. */
   readonly continues?: boolean;
+  /** Unset if the operation replaces the key. */
+  readonly effect?: "deletes" | "extends" | undefined;
+  /** The Unix times at which the key, and the first of the written fields, expire. */
+  readonly expiresAtMs?: number | undefined;
+  readonly fieldExpiryMs?: number | undefined;
   /** Set if the operation has TTLs. Both methods return JSON with the TTLs reduced by `ageMs`. */
   readonly expiring?: {
     text(ageMs: number): string;
@@ -81,7 +88,24 @@ interface WriterOptions {
   readonly dryRun?: boolean | undefined;
 }
 
+/** Another client has written or removed a key that an operation was about to write. */
+export interface Conflict extends Pick<BulkOperation, "key" | "effect"> {
+  readonly db: number;
+  readonly isRemoved: boolean;
+}
+
+/** Makes each write conditional on the key being absent, or as the writer has left it. */
+export interface Guard {
+  readonly own: OwnWrites;
+  /** Throws to stop the writer. Otherwise the operation is applied regardless. */
+  onConflict(conflict: Conflict): void;
+}
+
+/** The version that each key must have, or null if it must be absent. */
+type Expected = ReadonlyMap<string, string | null>;
+
 export class BulkWriter {
+  guard: Guard | undefined;
   readonly #client: NodeClient;
   readonly #cluster: Status["cluster"];
   /** How far the node's wall clock is ahead of this machine's. */
@@ -189,19 +213,65 @@ export class BulkWriter {
   async #send(db: number, operations: readonly BulkOperation[]): Promise<void> {
     const keys = operations.filter(({ continues }) => !continues).length;
     if (keys > 0) this.#firstWriteMs ??= performance.now();
+    if (this.guard) await this.#sendGuarded(db, operations, this.guard);
+    else if (!(await this.#sendTimed(db, operations))) return this.#sendSingly(db, operations);
+    this.written += keys;
+  }
+
+  /** Returns false if the keys are in several partitions. */
+  async #sendTimed(db: number, operations: readonly BulkOperation[]): Promise<boolean> {
     let batch = this.#aged(operations, "text");
     // Correct the TTLs until a batch is confirmed in time. The limit doubles, so that the loop ends
     // even if the store has become slow.
     for (let limitMs = this.#usualMs + LATE_MS; batch.length > 0; limitMs *= 2) {
       const startMs = performance.now();
       const reply = await this.#post(db, batch);
-      if (reply.body.error === "many_partitions") return this.#sendSingly(db, operations);
+      if (reply.body.error === "many_partitions") return false;
       const tookMs = performance.now() - startMs;
       this.#usualMs += Math.min(tookMs - this.#usualMs, LATE_MS) / 10;
       batch =
         tookMs > limitMs && !this.#dryRun ? this.#aged(toCorrect(operations), "correction") : [];
     }
-    this.written += keys;
+    return true;
+  }
+
+  /**
+   * A refusal names only one key, although a flush or an expiry may have removed many. So a refused
+   * batch is sent again in halves. `found` has the versions that refusals have shown.
+   */
+  async #sendGuarded(
+    db: number,
+    operations: readonly BulkOperation[],
+    guard: Guard,
+    found = new Map<string, string | null>(),
+  ): Promise<void> {
+    const { own } = guard;
+    const expected = new Map<string, string | null>();
+    for (const { key } of operations) {
+      const version = found.has(key) ? found.get(key) : own.expected(db, key);
+      if (version !== undefined) expected.set(key, version);
+    }
+    const { ok, body } = await this.#post(db, operations, expected);
+    const version = typeof body.version === "string" ? body.version : null;
+    if (ok) {
+      for (const operation of operations) own.record(db, operation, version);
+      for (const { key } of operations) found.delete(key);
+      return;
+    }
+    if (body.error === "condition_failed") {
+      const key = exactKey(String(body.key), body.keyBase64 as string | undefined);
+      invariant(expected.has(key), "a failed condition names a key of its batch");
+      const isRemoved = version === null;
+      if (isRemoved ? own.isLasting(db, key) : own.isForeign(db, key, version)) {
+        const effect = operations.find((it) => it.key === key)?.effect;
+        guard.onConflict({ db, key, isRemoved, effect });
+      }
+      found.set(key, version);
+    }
+    const middle = Math.ceil(operations.length / 2);
+    for (const half of [operations.slice(0, middle), operations.slice(middle)]) {
+      if (half.length > 0) await this.#sendGuarded(db, half, guard, found);
+    }
   }
 
   #aged(operations: readonly BulkOperation[], form: "text" | "correction"): BulkOperation[] {
@@ -213,7 +283,7 @@ export class BulkWriter {
     });
   }
 
-  #post(db: number, operations: readonly BulkOperation[]): Promise<Reply> {
+  #post(db: number, operations: readonly BulkOperation[], expected?: Expected): Promise<Reply> {
     // Nodes keep the result for each idempotency key for ten minutes. Ask for minimal results,
     // because full results could take more memory than the data.
     const once = { prefer: "return=minimal", "idempotency-key": randomUUID() };
@@ -221,7 +291,8 @@ export class BulkWriter {
     const isBinary = operations.some(({ key }) => isBinaryKey(key));
     const sent = isBinary ? operations.map(inBase64) : operations;
     const never = [true, false].map((exists) => ({ key: sent[0]?.key, exists }));
-    const conditions = this.#dryRun ? `"if":${JSON.stringify(never)},` : "";
+    const required = this.#dryRun ? never : expected && conditionsOf(expected, isBinary);
+    const conditions = required ? `"if":${JSON.stringify(required)},` : "";
     const body = `{${conditions}"do":[${sent.map(({ text }) => text).join(",")}]}`;
     const path = isBinary ? "/batch?keyEncoding=base64" : "/batch";
     const request = { method: "POST", path, db, body, headers } as const;
@@ -249,7 +320,7 @@ export class BulkWriter {
   async #attempt(request: CommandRequest): Promise<Reply> {
     const reply = await requestAtLeader(this.#client, request);
     if (reply.ok || reply.body.error === "many_partitions") return reply;
-    if (this.#dryRun && reply.status === 412) return reply;
+    if (reply.status === 412) return reply;
     const error = refusal(reply);
     if (reply.status === 413) throw new TooLargeError(error, reply.body.maxValueBytes);
     const mayRetry = reply.status === 503 || (reply.status === 504 && error.exitCode === EXIT.no);
@@ -266,6 +337,13 @@ function toCorrect(operations: readonly BulkOperation[]): BulkOperation[] {
   return operations.filter(({ key, expiring }) => {
     if (expiring) corrected.add(key);
     return corrected.has(key);
+  });
+}
+
+function conditionsOf(expected: Expected, isBinary: boolean) {
+  return Array.from(expected, ([name, version]) => {
+    const key = isBinary ? keyToBase64(name) : name;
+    return version === null ? { key, exists: false } : { key, version };
   });
 }
 

@@ -7,7 +7,7 @@ import { type HistoryJson, historyIn } from "#core/entries/collections/stream-hi
 import { sizeOf } from "#core/entries/formats/value.ts";
 import { inParts } from "#server/redis-files/parts.ts";
 import type { BulkOperation } from "./bulk-writer.ts";
-import { parseMember, withExpiry } from "./expiry.ts";
+import { earliestExpiryOf, parseMember, withExpiry } from "./expiry.ts";
 
 export interface Contents<Members = readonly string[]> extends HistoryJson {
   readonly type: CollectionType;
@@ -33,14 +33,14 @@ export function putOperation(
 ): BulkOperation {
   const { db, key, value, raw, ttl, expiresAtMs } = entry;
   const put = `{"put":${JSON.stringify(key)},"${raw ? "base64" : "value"}":${value}}`;
-  if (ttl === undefined) return { db, key, text: withExpiry(put, expiresAtMs) };
+  if (ttl === undefined) return { db, key, text: withExpiry(put, expiresAtMs), expiresAtMs };
   const text = (ageMs: number) => withTtl(put, ttlLeft(ttl, ageMs));
   const expiring = { text, correction: text };
   return { db, key, text: withTtl(put, ttl), expiring };
 }
 
 export function deleteOperation({ db, key }: Omit<CollectionKey, "type">): BulkOperation {
-  return { db, key, text: `{"delete":${JSON.stringify(key)}}` };
+  return { db, key, text: `{"delete":${JSON.stringify(key)}}`, effect: "deletes" };
 }
 
 /**
@@ -95,7 +95,15 @@ export function loadOperation({ db, key, type }: CollectionKey, chunk: Chunk): B
     return `${head.slice(0, -1)},"members":[${members.join(",")}]}`;
   };
   const text = textOf(members, isFirst || undefined);
-  const operation = { db, key, text, members: members.length, continues: !isFirst };
+  const operation: BulkOperation = {
+    db,
+    key,
+    text,
+    members: members.length,
+    expiresAtMs,
+    ...(!isFirst && { continues: true, effect: "extends" }),
+    fieldExpiryMs: type === "hash" ? earliestExpiryOf(members) : undefined,
+  };
   if (text.search(TTL_IN_LOAD) < 0) return operation;
   const aged = (text: string, ageMs: number) =>
     text.replace(TTL_IN_LOAD, (it) => ttlLeft(it, ageMs));

@@ -76,8 +76,8 @@ function* addCommands(key: string, members: Members, type: keyof typeof ADDERS) 
 }
 
 /**
- * Yields one HPEXPIREAT for each distinct time. Redis puts a field in front of the other fields with
- * the same expiry time, so the names are sent in reverse to preserve their order.
+ * Yields one HPEXPIREAT for each distinct time. Redis puts a field in front of the other fields
+ * with the same expiry time, so the names are sent in reverse to preserve their order.
  */
 function* expiryCommands(key: string, fields: readonly CollectionMember[]) {
   const byTime = Map.groupBy(fields, (it) => Math.min(it.expiresAtMs ?? 0, FIELD_EXPIRY_MS_MAX));

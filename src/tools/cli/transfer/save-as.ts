@@ -8,6 +8,7 @@ import { basename, dirname, resolve } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { promisify } from "node:util";
 import { constants, createGzip, createZstdCompress } from "node:zlib";
+import { succeeds } from "#base/attempt.ts";
 import { syncIfPossible } from "#base/files/drive.ts";
 import { CommandError, UsageError } from "#base/process/exit-code.ts";
 import { DraftFile, resolveLinks, writeError } from "../io/files.ts";
@@ -67,6 +68,7 @@ const writeSome = promisify(fs.write);
 /** Waits for a reader if the file is a named pipe. Throws the errors of the file system. */
 function openTarget(file: string, mode: number): Pick<DraftFile, "fd" | "commit" | "close"> {
   if (isStandardOutput(file)) {
+    restrictIfNew(STDOUT, mode);
     return { fd: STDOUT, commit: () => syncIfPossible(STDOUT), close() {} };
   }
   checkTarget(file);
@@ -74,7 +76,14 @@ function openTarget(file: string, mode: number): Pick<DraftFile, "fd" | "commit"
   // A regular file behind a descriptor was opened by the shell, perhaps with >>.
   const { O_WRONLY, O_APPEND } = fs.constants;
   const fd = fs.openSync(file, fs.statSync(file).isFile() ? O_WRONLY | O_APPEND : O_WRONLY);
+  restrictIfNew(fd, mode);
   return { fd, commit: () => syncIfPossible(fd), close: () => fs.closeSync(fd) };
+}
+
+/** A file that the shell has just created for the output gets no more rights than `mode` has. */
+function restrictIfNew(fd: number, mode: number): void {
+  const stats = fs.fstatSync(fd);
+  if (stats.isFile() && stats.size === 0) succeeds(() => fs.fchmodSync(fd, stats.mode & mode));
 }
 
 /**

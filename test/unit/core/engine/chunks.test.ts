@@ -140,8 +140,13 @@ test("a lost write is saved as its value, and as a string if JSON has lost a chu
   });
   const { replica } = leader;
   const entry = replica.get("a")!;
-  const saved = () => JSON.parse([...lineOf(entry, replica, 1)].join(""));
-  expect(saved()).toEqual({ key: "a", value: JSON.parse(TEXT), ttl: "9000ms" });
+  const saved = () =>
+    JSON.parse([...lineOf(entry, replica, { clockMs: 1, originMs: 999 })].join(""));
+  expect(saved()).toEqual({
+    key: "a",
+    value: JSON.parse(TEXT),
+    ttl: "until:1970-01-01T00:00:10.000Z",
+  });
   replica.forget(chunkKey(parseMetadata(entry.value!).id, 0));
   expect(saved().value).toBe(TEXT.slice(CHUNK_BYTES).padStart(TEXT.length, "\0"));
 });

@@ -246,7 +246,7 @@ describe("writes that the group has lost", () => {
     expect(linesOf(disk(a)).map((line) => JSON.parse(line))).toEqual([
       { key: "json", value: { a: 1 } },
       { key: "old", deleted: true },
-      { key: "bytes", base64: "/w==", ttl: expect.stringMatching(/^3\d{6}ms$/) },
+      { key: "bytes", base64: "/w==", ttl: expect.stringMatching(/^until:.*Z$/) },
     ]);
     const [name] = disk(a).files.keys();
     expect(warningsOf(a)).toEqual([expect.stringContaining(`kvnode import ${name}`)]);

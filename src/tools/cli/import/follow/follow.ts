@@ -8,6 +8,7 @@ import { asFailure } from "../../nodes/errors.ts";
 import { clientOf } from "../../options/client-options.ts";
 import { BulkWriter } from "../../transfer/bulk-writer.ts";
 import { keptLibraries, type Sources } from "../../transfer/libraries.ts";
+import { OwnWrites } from "../../transfer/own-writes.ts";
 import { SkippedKeys, showKeyBytes } from "../input-file.ts";
 import { EntrySink } from "../redis/entry-sink.ts";
 import { type RedisImportOptions, TICK_MS, targetOf } from "../redis/import-redis.ts";
@@ -16,9 +17,9 @@ import { openServers } from "../redis/servers.ts";
 import { showAddress } from "../redis/url.ts";
 import { printImported, refuseSkipped } from "../report.ts";
 import { Target } from "../target.ts";
-import { CopiedNames } from "./copied-names.ts";
 import { LagDetector } from "./lag-detector.ts";
 import { bytesOf, showNames } from "./mirror.ts";
+import { OtherClients } from "./other-clients.ts";
 import { Passes } from "./passes.ts";
 import { Source } from "./source.ts";
 import { countCopyable } from "./verify.ts";
@@ -40,6 +41,11 @@ export async function followRedis(url: string, options: FollowOptions): Promise<
   const target = await Target.open(clientOf(options));
   if (!(await target.names().next()).done) refuseUsedTarget(servers.keyCount, options);
   const writer = await BulkWriter.at(target.client, { distinct: true });
+  const others = cleanup.use(
+    new OtherClients(target, cleanup.use(new OwnWrites(() => writer.nowMs))),
+  );
+  writer.guard = others;
+  await others.start(options);
 
   const progress = new Progress(servers.keyCount);
   const note = (text: string) => {
@@ -53,7 +59,7 @@ export async function followRedis(url: string, options: FollowOptions): Promise<
     target,
     lag,
     sink: new EntrySink(writer),
-    copied: options.replace ? undefined : new CopiedNames(),
+    others,
     stop,
     note,
     onSkipped(key, reason) {
@@ -93,18 +99,25 @@ export async function followRedis(url: string, options: FollowOptions): Promise<
   for (const mirror of passes.mirrors) {
     for (const [name, reason] of mirror.skipped) skipped.add(bytesOf(name), reason);
   }
-  const result =
-    skippedLibraries > 0 ? "but the function libraries differ" : "so the copy is current";
-  note(
-    late.length === 0
-      ? `No key was written during the last pass, ${result}.`
-      : `Keys were still being written, so the copy lacks the last changes to ${showNames(late)}.`,
-  );
+  for (const text of verdictOf(late, others, skippedLibraries)) note(text);
   const took = `; the last pass took ${duration(performance.now() - stop.reason)}`;
   const outcome = { entries, skipped, skippedLibraries, json: options.json };
   const counts = { stillWritten: late.length, copiedAgain: passes.copiedAgain };
   printImported({ from: showAddress(from), ...counts }, took, outcome);
   refuseSkipped(outcome, options);
+}
+
+/** `late` has the names of the keys that were written in Redis during the last pass. */
+function* verdictOf(late: readonly string[], { added }: OtherClients, skippedLibraries: number) {
+  if (added.size > 0) {
+    const names = showNames([...added]);
+    yield `Another client has added keys to kvnode, such as ${names}; they were kept.`;
+  }
+  const result =
+    skippedLibraries > 0 ? "but the function libraries differ" : "so the copy is current";
+  yield late.length === 0
+    ? `No key was written during the last pass, ${result}.`
+    : `Keys were still being written, so the copy lacks the last changes to ${showNames(late)}.`;
 }
 
 function refuseUsedTarget(sourceKeys: number, { replace }: FollowOptions): void {

@@ -3,6 +3,7 @@
 import { hasIds } from "#base/keyspace/collection-types.ts";
 import { list } from "#base/text/words.ts";
 import { keyOfBytes } from "#core/contracts/requests/keys.ts";
+import { DRIFT_MS } from "../../transfer/own-writes.ts";
 import { keyBytesProblem } from "../check-entries.ts";
 import { showKeyBytes } from "../input-file.ts";
 import type { Page, Position } from "../redis/collection-pages.ts";
@@ -10,8 +11,8 @@ import { KeyChangedError } from "../redis/connection.ts";
 import { type Copied, copyKey, type EntrySink } from "../redis/entry-sink.ts";
 import { LongNameError } from "../redis/group-pages.ts";
 import { readKeys, type ScannedCollection, type ScannedKey } from "../redis/scan.ts";
-import type { CopiedNames } from "./copied-names.ts";
 import type { LagDetector } from "./lag-detector.ts";
+import type { OtherClients } from "./other-clients.ts";
 import type { Source } from "./source.ts";
 import { hasChanged, readGroups, type StreamState } from "./stream-state.ts";
 
@@ -26,14 +27,11 @@ const STREAMS_TOGETHER = 100;
  * other work only a little.
  */
 const PAUSE_FACTOR = 10;
-/** A copy may expire this much before its original, because the two servers' clocks drift. */
-export const DRIFT_MS = 5_000;
 
 export interface MirrorParts {
   readonly sink: EntrySink;
   readonly lag: LagDetector;
-  /** The names that this import has written. Undefined with --replace: any key may be removed. */
-  readonly copied: CopiedNames | undefined;
+  readonly others: OtherClients;
   /** Whether the user has pressed Ctrl-C, and the last pass has not begun yet. */
   isHurried(): boolean;
   onSkipped(key: Buffer, reason: string): void;
@@ -118,6 +116,7 @@ export class Mirror {
   async restore(names: readonly string[]): Promise<number> {
     const { source } = this;
     const keys = names.filter((name) => !this.skipped.has(name)).map(bytesOf);
+    for (const name of names) this.#parts.others.forget(keyOfBytes(name));
     let lost = 0;
     for await (const group of readKeys(source.redis, keys)) {
       const soonMs = Date.now() + DRIFT_MS;
@@ -162,7 +161,7 @@ export class Mirror {
 
   /** Returns the keys that were stored. */
   async write(group: readonly ScannedKey[]) {
-    const { sink, copied, lag, onSkipped } = this.#parts;
+    const { sink, others, lag, onSkipped } = this.#parts;
     const stored: { name: string; expiresAtMs: number | undefined }[] = [];
     await this.source.check();
     for (const scanned of group) {
@@ -172,11 +171,9 @@ export class Mirror {
         this.source.mark(name);
         continue;
       }
-      const exists = copied?.has(name) ?? true;
+      const exists = others.isCopied(keyOfBytes(name));
       if (scanned.kind !== "collection") this.large.delete(name);
       for (const map of [this.skipped, this.#streams]) map.delete(name);
-      // Record the name before writing, because a collection exists from its first chunk on.
-      if (scanned.kind === "string" || scanned.kind === "collection") copied?.add(name);
       const result = await ("first" in scanned
         ? this.#copyCollection(name, scanned, exists)
         : copyKey(scanned, sink));

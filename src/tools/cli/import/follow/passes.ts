@@ -27,6 +27,8 @@ const WATCH_MS = 250;
 /** The import gives up after this many reconnects without finishing a full pass. */
 const LOSSES_MAX = 3;
 const CHECK_TARGET_EVERY_MS = { following: 1_000, scanning: 5_000 };
+/** How often a scan examines the changes of the target, which take memory until then. */
+const CHECK_CLIENTS_EVERY_MS = 1_000;
 
 export interface PassParts extends Omit<MirrorParts, "isHurried"> {
   readonly target: Target;
@@ -49,6 +51,7 @@ export class Passes {
   #previousMs = 0;
   #nextTurnMs = 0;
   #checkedMs = 0;
+  #clientsCheckedMs = 0;
   #isLast = false;
 
   constructor(sources: readonly Source[], parts: PassParts) {
@@ -151,8 +154,13 @@ export class Passes {
    * they wait for the end of the scan, because many will change again.
    */
   async #interruptScan(): Promise<void> {
-    const { sink } = this.#parts;
+    const { sink, others } = this.#parts;
     await this.#checkTarget(CHECK_TARGET_EVERY_MS.scanning);
+    if (performance.now() >= this.#clientsCheckedMs + CHECK_CLIENTS_EVERY_MS) {
+      await sink.flush();
+      await others.check();
+      this.#clientsCheckedMs = performance.now();
+    }
     const crowded = this.mirrors.filter(({ source }) => source.isCrowded);
     if (crowded.length === 0 || performance.now() < this.#nextTurnMs) return;
     await sink.flush();
@@ -164,7 +172,7 @@ export class Passes {
   }
 
   async #copyChanged(): Promise<void> {
-    const { sink, lag, stop, note } = this.#parts;
+    const { sink, others, lag, stop, note } = this.#parts;
     const slowMs = () => this.mirrors.reduce((ms, mirror) => ms + mirror.slowMs, 0);
     await sink.flush();
     const startMs = performance.now();
@@ -176,6 +184,7 @@ export class Passes {
     const isQuick = tookMs < QUICK_PASS_MS && !this.#gap && !stop.aborted;
     if (isQuick && lag.reset()) note("The import has caught up.");
     await this.#checkTarget(CHECK_TARGET_EVERY_MS.following);
+    await others.check();
   }
 
   async #checkTarget(everyMs: number): Promise<void> {
@@ -186,15 +195,15 @@ export class Passes {
   }
 
   async #finish(): Promise<string[]> {
-    const { target, sink, note } = this.#parts;
+    const { target, sink, others, note } = this.#parts;
     this.#isLast = true;
     const watch = async (mirror: Mirror) => {
       const before = await readActivity(mirror.source.redis);
       return async () => {
         await mirror.findChanges(true);
         const keys = await mirror.lookUp(mirror.source.takeChanged());
-        const isWritten = await writesSince(mirror.source.redis, before);
-        return { mirror, keys, late: keys.filter(({ type }) => isWritten(type)) };
+        const isWritten = await writesSince(mirror.source.redis, before, others.own);
+        return { mirror, keys, late: keys.filter(isWritten) };
       };
     };
     const looks = await Promise.all(this.mirrors.map(watch));
@@ -206,6 +215,7 @@ export class Passes {
     for (const { mirror, keys } of late.length === 0 ? found : []) await mirror.removeAbsent(keys);
     await sink.flush();
     await target.check();
+    await others.checkAll();
     const gap = this.#gap;
     if (gap) throw new CommandError(`${gap} during the last pass; stop all writers first.`);
     const torn = late.filter((name) => this.mirrors.some(({ large }) => large.has(name)));

@@ -17,6 +17,7 @@ const RECONNECT_EVERY_MS = 200;
 const IDENTITY = [
   [/^run_id:\w+/m, "has restarted or was replaced"],
   [/^role:\w+/m, "is no longer the primary"],
+  [/^kvnode_role:\w+/m, "is no longer the leader"],
   [/^master_replid2:0*[1-9a-f]\w*/m, "was a replica for a while"],
   [/^cmdstat_swapdb:calls=[1-9]\d*/m, "has run SWAPDB"],
 ] as const;
@@ -110,6 +111,10 @@ export class Source {
     const first = this.#firstInfo;
     if (!/^role:master/m.test(first)) {
       throw new CommandError(`${redis.name} is a replica; --follow needs the primary's address.`);
+    }
+    // A follower calls itself a master, but may lag or be cut off while its leader is written to.
+    if (/^kvnode_role:(follower|candidate)/m.test(first)) {
+      throw new CommandError(`${redis.name} is a follower; --follow needs its leader's address.`);
     }
     for (const [fact, event] of IDENTITY) {
       if (!fact.test(info) || fact.exec(info)?.[0] === fact.exec(first)?.[0]) continue;

@@ -4,16 +4,15 @@ import { count } from "#base/text/words.ts";
 import type { EntrySink } from "../redis/entry-sink.ts";
 import { scanNames } from "../redis/scan.ts";
 import type { Target } from "../target.ts";
-import { type Mirror, showNames } from "./mirror.ts";
+import type { Mirror } from "./mirror.ts";
 import { NameHashes } from "./name-hashes.ts";
-import { compareSample } from "./sample.ts";
-
-const ADVICE = "stop it before a rerun with --replace, which discards its writes";
+import { ADVICE, type OtherClients } from "./other-clients.ts";
 
 export interface VerifyParts {
   readonly mirrors: readonly Mirror[];
   readonly target: Target;
   readonly sink: EntrySink;
+  readonly others: OtherClients;
   note(text: string): void;
   /** Reports how many names have been read from both servers for their comparison. */
   onProgress(names: number): void;
@@ -21,10 +20,10 @@ export interface VerifyParts {
 
 /** Call it when all changes are copied. Returns how many keys were lost and copied again. */
 export async function verifyCopy(parts: VerifyParts): Promise<number> {
-  const lost = await restoreLost(parts, false);
+  const lost = (await restoreLost(parts)) + parts.others.rewritten;
   if (lost === 0) return 0;
   parts.note(`Copied ${count(lost, "key")} again, which another client had removed from kvnode.`);
-  if ((await restoreLost(parts, true)) === 0) return lost;
+  if ((await restoreLost(parts)) === 0) return lost;
   throw new CommandError(`Another client keeps removing keys from kvnode; ${ADVICE}.`);
 }
 
@@ -37,36 +36,18 @@ export async function countCopyable(mirrors: readonly Mirror[]): Promise<number>
   return keys;
 }
 
-async function restoreLost(parts: VerifyParts, isAfterLoss: boolean): Promise<number> {
-  const { mirrors, target, note } = parts;
+async function restoreLost(parts: VerifyParts): Promise<number> {
+  const { mirrors, target, others, note } = parts;
   const [expected, held] = await Promise.all([countCopyable(mirrors), target.countKeys()]);
-  const hasSample = await hasSampledKeys(parts, isAfterLoss);
+  await others.checkAll();
   // A surplus counts too, because another client's keys may outnumber the missing ones.
-  if (held === expected && hasSample) return 0;
+  if (held === expected && !others.mayHaveRemoved) return 0;
+  others.mayHaveRemoved = false;
   // An eviction or a restart has its own advice, and copying again would not help.
   await target.check();
   const counts = `kvnode has ${count(held, "key")}, and Redis has ${count(expected, "key")}`;
   note(`Comparing names, because keys may be missing: ${counts}.`);
   return copyMissing(parts, held);
-}
-
-/**
- * Throws if a sampled key differs. It is not copied again, because the application may already
- * write to kvnode, which then has the only copy of that write.
- */
-async function hasSampledKeys({ mirrors, target }: VerifyParts, isAfterLoss: boolean) {
-  let hasAll = true;
-  for (const mirror of mirrors) {
-    const { absent, different } = await compareSample(mirror, target, isAfterLoss);
-    if (different.length > 0) {
-      await target.check();
-      throw new CommandError(
-        `Another client has changed ${showNames(different)} in kvnode; ${ADVICE}.`,
-      );
-    }
-    hasAll &&= absent.length === 0;
-  }
-  return hasAll;
 }
 
 /**

@@ -1,6 +1,6 @@
 /**
  * Reads when keys and hash fields expire, as Unix times. A server's version does not tell which
- * commands it has (Valkey 9 reports 7.2), so each server is asked until it replies that it lacks one.
+ * commands it has (Valkey 9 reports 7.2), so each server is asked whether it has them.
  */
 import { withExpiry } from "../../transfer/expiry.ts";
 import type { Page } from "./collection-pages.ts";

@@ -74,5 +74,7 @@ test("a key has the same partition in every database", () => {
 
 test("a write that is saved after a rollback names its database", () => {
   const entry = { key: storedKey(3, "a"), value: "1", epoch: 1, sequence: 1 };
-  expect([...lineOf(entry, new Replica(), 0)].join("")).toBe('{"key":"a","db":3,"value":1}\n');
+  expect([...lineOf(entry, new Replica(), { clockMs: 0, originMs: 0 })].join("")).toBe(
+    '{"key":"a","db":3,"value":1}\n',
+  );
 });

@@ -162,6 +162,24 @@ test("fields are selected like columns, and a numeric key keeps its digits", asy
   expect(await notes("a.jsonl", content, options)).toEqual(['Ignored the fields "flags".']);
 });
 
+test("a ttl with until: is a Unix time, and what has expired is left out", async () => {
+  const [past, future] = ["until:2001-01-01T00:00Z", "until:2100-01-01T01:00:00.5+01:00"];
+  const expiresAtMs = Date.UTC(2100, 0, 1) + 500;
+  const hash = (key: string, ...ttls: string[]) => {
+    return { key, type: "hash", members: ttls.map((ttl) => ({ field: ttl, value: "", ttl })) };
+  };
+  const strings = [past, future].map((ttl) => ({ key: ttl, value: 1, ttl }));
+  const entries = await read(
+    "a.jsonl",
+    lines([...strings, hash("a", past), hash("b", past, future)]),
+  );
+  const members = [JSON.stringify({ field: future, value: "", expiresAtMs })];
+  expect(entries).toMatchObject([
+    { key: future, expiresAtMs },
+    { key: "b", collection: { members } },
+  ]);
+});
+
 test("a bare ttl is seconds", async () => {
   const records = [60, "60", null].map((ttl, key) => ({ key: `${key}`, value: 1, ttl }));
   const entries = await read("a.jsonl", lines(records));
@@ -207,6 +225,8 @@ test.each([
   ['line 2: expected either the field "value"', '{"key":"b"}'],
   ['line 2: the field "value" appears twice', '{"key":"b","value":1,"value":2}'],
   ['line 2: the ttl "[30]" is not', '{"key":"b","value":1,"ttl":[30]}'],
+  ["is not a time with a zone", '{"key":"b","value":1,"ttl":"until:2100-01-01T00:00:00"}'],
+  ["is not a time with a zone", '{"key":"b","value":1,"ttl":"until:2100-02-30T00:00:00Z"}'],
   ["does not fit a 64-bit float", '{"key":"b","value":12345678901234567890}'],
 ])("JSON Lines are refused with: %s (%#)", async (message, line) => {
   expect(await refusal("a.jsonl", `{"key":"a","value":1}\n${line}`)).toContain(message);

@@ -1,0 +1,130 @@
+/**
+ * Remembers the version that a command's last write gave each key, so that the command can tell its
+ * own writes from those of other clients. The versions of a key only increase, and each write is
+ * conditional on the previous one. So a version is another client's if it is above the remembered.
+ *
+ * The keys are kept as 64-bit hashes in a temporary table, whose file is private, is created only
+ * if the cache overflows, and disappears with the process.
+ */
+import { Database } from "bun:sqlite";
+import { bytesOfKey } from "#base/encoding/binary-keys.ts";
+import { CommandError } from "#base/process/exit-code.ts";
+import type { BulkOperation } from "./bulk-writer.ts";
+
+/** The clock of a leader may be this far ahead of that of the node that the command has asked. */
+export const DRIFT_MS = 5_000;
+
+const SCHEMA = `
+  PRAGMA temp_store = FILE;
+  PRAGMA temp.journal_mode = OFF;
+  PRAGMA temp.cache_size = -32768;
+  CREATE TEMP TABLE keys (id INTEGER PRIMARY KEY, version, isPresent, expiresAtMs, fieldExpiryMs);
+  BEGIN`;
+
+/** A key as the command has left it. */
+interface Written {
+  readonly version: string;
+  readonly isPresent: 0 | 1;
+  /** The Unix times at which the key and the first of its fields expire. A delete keeps them. */
+  readonly expiresAtMs: number | null;
+  readonly fieldExpiryMs: number | null;
+}
+
+export class OwnWrites implements Disposable {
+  readonly #db = new Database(":memory:");
+  readonly #select;
+  readonly #replace;
+  /** The Unix time by the target's clock. */
+  readonly nowMs: () => number;
+
+  constructor(nowMs: () => number) {
+    this.nowMs = nowMs;
+    this.#db.run(SCHEMA);
+    const columns = "version, isPresent, expiresAtMs, fieldExpiryMs";
+    this.#select = this.#db.query<Written, [bigint]>(`SELECT ${columns} FROM keys WHERE id = ?`);
+    this.#replace = this.#db.query("REPLACE INTO keys VALUES (?, ?, ?, ?, ?)");
+  }
+
+  get(db: number, key: string): Written | undefined {
+    return this.#select.get(idOf(db, key)) ?? undefined;
+  }
+
+  /**
+   * The version that the key should have now, or null if it should be absent. Undefined for a hash
+   * that may have lost a field to expiry, which changes its version.
+   */
+  expected(db: number, key: string): string | null | undefined {
+    const written = this.get(db, key);
+    if (!written?.isPresent) return null;
+    if (this.#isDue(written.fieldExpiryMs)) return undefined;
+    return (written.expiresAtMs ?? Infinity) > this.nowMs() ? written.version : null;
+  }
+
+  /** Whether only another client can have given the key this version. */
+  isForeign(db: number, key: string, version: string): boolean {
+    const written = this.get(db, key);
+    if (written === undefined) return true;
+    if (sequenceOf(version) <= sequenceOf(written.version)) return false;
+    return !(written.isPresent && this.#isDue(written.fieldExpiryMs));
+  }
+
+  /** Whether the key's absence can be due to its expiry, or to that of its fields. */
+  mayHaveExpired(db: number, key: string): boolean {
+    const written = this.get(db, key);
+    if (written === undefined) return false;
+    return this.#isDue(written.expiresAtMs) || this.#isDue(written.fieldExpiryMs);
+  }
+
+  /** Whether the command has written the key, and only another client can have removed it since. */
+  isLasting(db: number, key: string): boolean {
+    return this.get(db, key)?.isPresent === 1 && !this.mayHaveExpired(db, key);
+  }
+
+  /** How many keys `isLasting` holds for. */
+  countLasting(): number {
+    const sql = `
+      SELECT count(*) FROM keys WHERE isPresent
+      AND coalesce(expiresAtMs > ?1, true) AND coalesce(fieldExpiryMs > ?1, true)`;
+    return Number(this.#db.query(sql).values(this.nowMs() + DRIFT_MS)[0]?.[0]);
+  }
+
+  /** Records a confirmed operation. `version` is that of its batch, or null if it wrote nothing. */
+  record(db: number, operation: Omit<BulkOperation, "text">, version: string | null): void {
+    const { key, effect, expiresAtMs = null, fieldExpiryMs = null } = operation;
+    const before = effect === undefined && version !== null ? undefined : this.get(db, key);
+    if (effect === "deletes") {
+      if (before === undefined) return;
+      this.#store(db, key, { ...before, version: version ?? before.version, isPresent: 0 });
+    } else if (version !== null) {
+      const earliestMs = Math.min(fieldExpiryMs ?? Infinity, before?.fieldExpiryMs ?? Infinity);
+      const fields = { fieldExpiryMs: earliestMs === Infinity ? null : earliestMs };
+      this.#store(db, key, { version, isPresent: 1, expiresAtMs, ...fields });
+    }
+  }
+
+  [Symbol.dispose](): void {
+    this.#db.close();
+  }
+
+  #isDue(unixMs: number | null): boolean {
+    return unixMs !== null && unixMs <= this.nowMs() + DRIFT_MS;
+  }
+
+  #store(db: number, key: string, { version, isPresent, expiresAtMs, fieldExpiryMs }: Written) {
+    try {
+      this.#replace.run(idOf(db, key), version, isPresent, expiresAtMs, fieldExpiryMs);
+    } catch (error) {
+      const problem = `The written keys can't be listed on disk (${(error as Error).message})`;
+      throw new CommandError(`${problem}: set TMPDIR to a directory with room.`);
+    }
+  }
+}
+
+function idOf(db: number, key: string): bigint {
+  return BigInt.asIntN(64, Bun.hash.wyhash(bytesOfKey(key), BigInt(db)));
+}
+
+/** Sequence numbers continue across epochs. */
+function sequenceOf(version: string): number {
+  return Number(version.slice(version.indexOf(".") + 1));
+}
