@@ -44,7 +44,7 @@ test("with automatic failover, every node serves /backup and /restore", async ()
 
 describe("--stale", () => {
   test("uses a follower's replica only when there is no leader, and warns about it", async () => {
-    const group = await startHttpGroup({ followers: 1, writeQuorum: 1 });
+    const group = await startHttpGroup({ followers: 1, writeQuorum: 1, hasRealTime: true });
     stores.push(group.followers[0]!);
     const { url } = group.followers[0]!;
     await fill(group.leader.url);

@@ -16,7 +16,7 @@ const newDirectory = temporaryDirectories();
 const stores: { stop(): Promise<void> }[] = [];
 
 async function newGroup(): Promise<HttpGroup> {
-  const group = await startHttpGroup({ followers: 1, writeQuorum: 1 });
+  const group = await startHttpGroup({ followers: 1, writeQuorum: 1, hasRealTime: true });
   stores.push(group);
   return group;
 }

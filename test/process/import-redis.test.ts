@@ -134,7 +134,7 @@ describe.if(has("redis-server"))("an import from Redis", () => {
   }
 
   beforeAll(async () => {
-    group = await startHttpGroup({ followers: 0, writeQuorum: 0 });
+    group = await startHttpGroup({ followers: 0, writeQuorum: 0, hasRealTime: true });
     redis = await startRedis(port, {
       "tls-port": tlsPort,
       "tls-cert-file": tls.TLS_CERT,

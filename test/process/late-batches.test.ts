@@ -1,6 +1,7 @@
-/** A batch that is applied late gives no key or field a longer life. */
+/** Neither a batch that is applied late nor a wrong clock changes the life of a key or field. */
 import { expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
+import { hasMovableClock, MovableClock } from "../support/faults/movable-clock.ts";
 import { runKvnode } from "../support/processes/kvnode-process.ts";
 import { hasReference } from "../support/processes/references.ts";
 import { serveLocally } from "../support/stand-ins/local-server.ts";
@@ -80,4 +81,16 @@ test.if(hasReference())("in imports and restores", async () => {
   for (const end of fromFile.ends) {
     expect(end).toBeWithin(setMs - toleranceMs, fromFile.outageMs + toleranceMs);
   }
+});
+
+test.if(hasReference() && hasMovableClock())("in an import by a wrong clock", async () => {
+  using clock = new MovableClock();
+  clock.setOffset(2 * TTL_MS);
+  const [from, right, wrong] = await Promise.all([redis(), kvnode(), kvnode("node", clock.env)]);
+  await from.client.set("session", 1, "PX", TTL_MS);
+  const run = ({ url }: typeof right) => runKvnode(["import", "--from", from.url, "--node", url]);
+  const [, { stderr }] = await Promise.all([run(right), run(wrong)]);
+  expect(await right.client.pexpiretime("session")).toBe(await from.client.pexpiretime("session"));
+  expect(await wrong.client.pttl("session")).toBeWithin(TTL_MS - 60_000, TTL_MS + OUTAGE_MS);
+  expect(stderr).toContain("keys keep their TTLs");
 });

@@ -4,6 +4,7 @@
  */
 
 import { systemRandom } from "#base/random.ts";
+import { systemClock } from "#base/scheduling/system-clock.ts";
 import type { Storage } from "#core/contracts/interfaces/storage.ts";
 import { createEngine } from "#core/engine/engine.ts";
 import { Node } from "#core/replication/node/node.ts";
@@ -43,6 +44,8 @@ export interface HttpGroupOptions {
   readonly writeQuorum: number;
   readonly replicationTimeoutMs?: number;
   readonly maxMemoryBytes?: number;
+  /** Needed for Unix times. Otherwise the wall clock stands still, and the first epoch is 1. */
+  readonly hasRealTime?: boolean;
   /** Applies to the messages that a leader sends. */
   readonly faults?: LinkFaults;
 }
@@ -91,7 +94,7 @@ export function startHttpNode(options: HttpNodeOptions): HttpNode {
       linkQueueBytes: 16 * MEBIBYTE,
       pendingBytes: 64 * MEBIBYTE,
     },
-    clock: firstEpochClock,
+    clock: options.hasRealTime ? systemClock : firstEpochClock,
     random: systemRandom,
     network: createWebSocketNetwork(undefined, options.faults),
     storage: options.storage ?? createMemoryStorage(),

@@ -11,6 +11,7 @@ import { keptLibraries, type Sources } from "../../transfer/libraries.ts";
 import { OwnWrites } from "../../transfer/own-writes.ts";
 import { SkippedKeys, showKeyBytes } from "../input-file.ts";
 import { EntrySink } from "../redis/entry-sink.ts";
+import { alignClocks } from "../redis/expiry-times.ts";
 import { type RedisImportOptions, TICK_MS, targetOf } from "../redis/import-redis.ts";
 import { copyLibraries, readLibraries } from "../redis/libraries.ts";
 import { openServers } from "../redis/servers.ts";
@@ -53,7 +54,8 @@ export async function followRedis(url: string, options: FollowOptions): Promise<
     printNote(text);
   };
   const stop = stopOnSignal(note);
-  for (const text of servers.notes) note(text);
+  for (const text of [...servers.notes, ...(await alignClocks(servers.connections, writer))])
+    note(text);
   const reasons = new Set<string>();
   const passes = new Passes(sources, {
     target,

@@ -119,7 +119,7 @@ export class Mirror {
     for (const name of names) this.#parts.others.forget(keyOfBytes(name));
     let lost = 0;
     for await (const group of readKeys(source.redis, keys)) {
-      const soonMs = Date.now() + DRIFT_MS;
+      const soonMs = this.#parts.sink.nowMs + DRIFT_MS;
       const written = await this.write(group);
       await source.sync();
       for (const { name, expiresAtMs = soonMs } of written) {

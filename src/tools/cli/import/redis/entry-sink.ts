@@ -43,6 +43,11 @@ export class EntrySink {
     this.#writer = writer;
   }
 
+  /** The Unix time by the target's clock. */
+  get nowMs(): number {
+    return this.#writer.nowMs;
+  }
+
   /** False if the value is too large for the node. */
   add(entry: StoredEntry): Promise<boolean> {
     return this.write(putOperation(entry), valueBytesOf(entry));

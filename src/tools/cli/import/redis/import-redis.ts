@@ -1,5 +1,6 @@
 /** Imports the keys of a running Redis, writing while it scans. */
 import { UsageError } from "#base/process/exit-code.ts";
+import { pushAll } from "#base/structures/arrays.ts";
 import { readBytes } from "../../io/input.ts";
 import { count, Progress, printNote } from "../../io/output.ts";
 import { clientOf } from "../../options/client-options.ts";
@@ -17,6 +18,7 @@ import { isDryRunWithoutNode, type WriterOptions, writerFor } from "../writer.ts
 import type { RedisTarget } from "./connection.ts";
 import { type Copied, copyKey, EntrySink, type KeySink } from "./entry-sink.ts";
 import { watchEvictions } from "./evictions.ts";
+import { alignClocks } from "./expiry-times.ts";
 import { copyLibraries, previewLibraries, readLibraries } from "./libraries.ts";
 import { scanKeys } from "./scan.ts";
 import { openServers, type RedisServers } from "./servers.ts";
@@ -75,6 +77,7 @@ export async function importRedis(url: string, options: RedisImportOptions): Pro
     gone: "expired or disappeared during the scan",
     notes,
     async copy(sink, onKey) {
+      if (sink) pushAll(notes, await alignClocks(connections, sink));
       await scanAll(servers, sink ?? memory, onKey);
       for (const note of await evictionNotes(connections, infos)) notes.push(note);
     },
