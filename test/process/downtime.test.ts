@@ -71,7 +71,7 @@ test.if(FULL_SUITE)("sessions that expire while the group is off come back nowhe
   await writeAndSwitchOff(group, group[0]);
 
   const alone = nodes.start(group[1].env);
-  const get = (path: string) => call("GET", `${alone.url}/kv${path}`);
+  const get = (path: string) => call("GET", `${alone.url}/kv${path}?level=local`);
   await waitUntil(async () => (await get("/long")).status === 200, { what: "a local read" });
   expect((await get(`/${SESSIONS[0]}`)).status).toBeOneOf([404, 503]);
   expect((await get("")).body.items).toMatchObject([{ key: "long" }]);
