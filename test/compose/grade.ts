@@ -139,7 +139,8 @@ test("a timeout in the code that suits the submission's own delay is not a failu
 
 test("the containers get no privilege, file or variable of the host", async () => {
   const folder = folderOf("node");
-  const reach = `privileged: true\n    pid: host\n    volumes: ["/etc:/host"]`;
+  const outside = newDirectory();
+  const reach = `privileged: true\n    pid: host\n    volumes: ["${outside}:/host"]`;
   edit(join(folder, "compose.yaml"), "build: .", `build: .\n    ${reach}`);
   edit(join(folder, "compose.yaml"), "ROLE: leader", `ROLE: leader\n      SEEN: x\${TMPDIR:-}`);
   let leader = "";
@@ -150,7 +151,7 @@ test("the containers get no privilege, file or variable of the host", async () =
   });
   expect(leader).toMatch(/^false \[\] .*SEEN=x[ \]]/);
   expectResults(finished, {});
-  expect(finished.stdout).toContain("without pid, privileged and the mount of /etc.");
+  expect(finished.stdout).toContain(`without pid, privileged and the mount of ${outside}.`);
 });
 
 test("a port of the Compose file may be in use", async () => {
