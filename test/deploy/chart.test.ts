@@ -155,25 +155,28 @@ describe.if(HAS_HELM)("the chart", () => {
   });
 
   /** A real control plane takes too long to install for each push, so a small server answers. */
-  async function renderSecret(existing: { secret?: object; isRunning: boolean }, values = "") {
+  async function renderBeside(
+    template: string,
+    existing: Record<string, object | false | undefined>,
+    values: string,
+  ) {
     const chart = newDirectory();
-    const filter = (path: string) => !/templates\/(?!secret|_helpers)/.test(path);
-    cpSync(CHART, chart, { recursive: true, filter });
+    const others = new RegExp(`templates/(?!${template}|_)`);
+    cpSync(CHART, chart, { recursive: true, filter: (path) => !others.test(path) });
     const resources = (...kinds: string[]) => ({
       resources: kinds.map((kind) => ({ kind, name: `${kind.toLowerCase()}s`, namespaced: true })),
     });
-    const { secret: data, isRunning } = existing;
-    const answers: Record<string, object | false | undefined> = {
+    const answers: Record<string, object> = {
       "/version": { major: "1", minor: "34", gitVersion: "v1.34.0" },
       "/api": { versions: ["v1"] },
       "/apis": { groups: [] },
-      "/api/v1": resources("Secret", "Service"),
-      "/api/v1/namespaces/default/secrets/kvnode": data && { kind: "Secret", data },
-      "/api/v1/namespaces/default/services/kvnode-nodes": isRunning && { kind: "Service" },
+      "/api/v1": resources("Secret", "Service", "ConfigMap", "Pod"),
       "/apis/apps/v1": resources("StatefulSet"),
     };
     using server = serveLocally(({ url }) => {
-      const answer = answers[new URL(url).pathname];
+      const { pathname } = new URL(url);
+      const answer =
+        answers[pathname] ?? existing[pathname.replace(/.*\/namespaces\/default\//, "")];
       if (!answer) return new Response(null, { status: 404 });
       return Response.json({ apiVersion: "v1", ...answer });
     });
@@ -181,6 +184,29 @@ describe.if(HAS_HELM)("the chart", () => {
     const cluster = `--kube-apiserver=${server.url}`;
     return await helm("template", "kvnode", chart, cluster, `--set=${values}`, ...flags);
   }
+
+  function renderSecret(
+    { secret: data, isRunning }: { secret?: object; isRunning: boolean },
+    values = "",
+  ) {
+    const existing = {
+      "secrets/kvnode": data && { kind: "Secret", data },
+      "services/kvnode-nodes": isRunning && { kind: "Service" },
+    };
+    return renderBeside("secret", existing, values);
+  }
+
+  test("does not return to the generated password once the pods have another", async () => {
+    const running = await render("auth.existingSecret=own");
+    const existing = {
+      "secrets/kvnode": find(await render(), "Secret"),
+      "statefulsets/kvnode": find(running, "StatefulSet"),
+    };
+    const { stderr } = await renderBeside("size", existing, "image.tag=next");
+    expect(stderr).toContain("would apply again: set auth.existingSecret to own.");
+    const { stdout } = await renderBeside("size", existing, "auth.existingSecret=own");
+    expect(stdout).toContain('replaced-passwords: "kvnode/password/"');
+  });
 
   test("keeps the password and the peer secret that the cluster already has", async () => {
     const data = { password: btoa("old password"), "peer-secret": btoa("old secret") };

@@ -160,7 +160,8 @@ export async function backUpAndRestore(stage: Stage): Promise<void> {
   await cluster.kubectl(["wait", "--for=condition=Ready", "pod/kvnode-tools", "--timeout=5m"]);
 
   const { chartWords } = new Release(cluster, "kvnode", image, []);
-  const restore = `BACKUP=/backups/manual.kvbackup.zst\n${COMMANDS.restore.replace("$CHART", chartWords)}`;
+  const commands = COMMANDS.restore.replace("$CHART", chartWords);
+  const restore = `BACKUP=/backups/manual.kvbackup.zst\n${commands}`;
   assert.match(await cluster.shell(restore), /Point the clients/);
   const claims = () => cluster.kubectl(["get", "pvc", "--output=name"]);
   const before = await claims();

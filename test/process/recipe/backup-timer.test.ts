@@ -116,7 +116,7 @@ test.if(has("systemd-analyze"))("systemd accepts the unit and its timer", () => 
   expect({ exitCode, output: stderr.toString() }).toEqual({ exitCode: 0, output: "" });
 });
 
-test("the documented crontab entry keeps the newest backups with keys, whatever their age", async () => {
+test("the documented crontab entry keeps the newest backups with keys, however old", async () => {
   const old = Array.from({ length: 16 }, (_, day) => `kv-2020-01-${10 + day}.kvbackup.zst`);
   const [, entry = ""] = /^0 3 \* \* \* (.*)$/m.exec(read("docs/operate/backup.md")) ?? [];
   // cron ends the command at the first % that is not escaped.
