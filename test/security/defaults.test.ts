@@ -4,7 +4,9 @@ import { sendRaw, statusOf } from "../support/http/raw-http.ts";
 import { freePorts } from "../support/processes/free-port.ts";
 import { KVNODE_COMMAND, runKvnode, startKvnode } from "../support/processes/kvnode-process.ts";
 import { has, hasLinux, succeeds } from "../support/runner/needs.ts";
+import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
 
+const newDirectory = temporaryDirectories();
 const REMEDIES = /REQUIREPASS.*HOST=0\.0\.0\.0/;
 const COMMON = { DATA_DIR: "none", LOG_FORMAT: "json" };
 /**
@@ -44,6 +46,21 @@ test.if(canIsolate)("another machine is refused on every port and link", async (
   const leader = startKvnode(["serve"], { env: { ...group, HOST: "0.0.0.0" }, command });
   stack.defer(async () => void (await leader.stop("SIGKILL")));
   await leader.untilPrinted("serves only its own machine (protected mode): on that node, set");
+});
+
+test.if(canIsolate)("a node sends nothing to a stored member on another machine", async () => {
+  const DATA_DIR = newDirectory();
+  const command = [...ISOLATED, ...KVNODE_COMMAND];
+  const env = { ...COMMON, DATA_DIR, PORT: "5001" };
+  const open = { ...env, HOST: "0.0.0.0", FOLLOWERS: `${ELSEWHERE}:5000` };
+  const before = startKvnode(["serve"], { env: open, command });
+  await before.untilPrinted("node.started");
+  await before.stop();
+  // The Redis port stands in for the member, because the refusal precedes any request.
+  const node = startKvnode(["serve"], { env: { ...env, REDIS_PORT: "5000" }, command });
+  await using stack = new AsyncDisposableStack();
+  stack.defer(async () => void (await node.stop("SIGKILL")));
+  await node.untilPrinted(`${ELSEWHERE}:5000 is on another machine`);
 });
 
 test("a page under a foreign host name can neither read nor write", async () => {

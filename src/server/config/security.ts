@@ -134,7 +134,7 @@ export function securityWarnings({ host, security, opensHttp }: CommonSettings):
   const protection =
     security.credentials === "password"
       ? "set requirepass, or bind 127.0.0.1"
-      : `set ${named("TOKENS_FILE")}, ${named("PEER_SECRET")} and ${named("TLS_CERT")} ` +
+      : `set ${named("REQUIREPASS")} or ${named("TOKENS_FILE")} ` +
         `(docs/operate/security.md), or ${named("HOST")}=127.0.0.1`;
   const hasTokens = tokensFile !== undefined;
   const hasTls = tls.TLS_CERT !== undefined;

@@ -389,7 +389,7 @@ export const SETTINGS = {
     meaning:
       "The shared secret that nodes use to authenticate each other. It has no flag. During a " +
       "rotation, set it to NEW,OLD so that the node accepts both secrets. A trailing comma " +
-      "(NEW,) also admits nodes without a secret.",
+      "(NEW,) also admits nodes without a secret, unless there are tokens or a password.",
   }),
   PEER_SECRET_FILE: setting(FILE, { meaning: "A file that contains PEER_SECRET." }),
   MAX_MEMORY: setting(kind("size", parseMaxMemory, formatBytes), {

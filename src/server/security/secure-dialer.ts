@@ -74,7 +74,9 @@ export class SecureDialer implements Dialer {
     signal.addEventListener("abort", destroy);
     try {
       socket = await this.#connect(address, connect);
-      if (staysLocal && !isServed("kvnode", socket.remoteAddress ?? "")) {
+      // Only a socket that has closed again has no address.
+      const ip = staysLocal ? socket.remoteAddress : undefined;
+      if (ip !== undefined && !isServed("kvnode", ip)) {
         throw new DialError(whyOutOfReach(address));
       }
       if (secrets !== undefined) await shakeHands(socket, address, secrets, advanced);
