@@ -24,13 +24,25 @@ const SEND = `const [host, port, text] = process.argv.slice(1);
 const canIsolate =
   hasLinux("namespaces") && has("ip") && has("root", succeeds(...ISOLATED, "true"));
 
-test.if(canIsolate)("another machine is refused on every port and link", async () => {
-  const env = { ...COMMON, ROLE: "follower", PORT: "5000", REDIS_PORT: "6379" };
-  const node = startKvnode(["serve"], { env, command: [...ISOLATED, ...KVNODE_COMMAND] });
-  await using stack = new AsyncDisposableStack();
+async function start(
+  stack: AsyncDisposableStack,
+  env: Record<string, string>,
+  through: string[] = [],
+) {
+  const node = startKvnode(["serve"], { env, command: [...through, ...KVNODE_COMMAND] });
   stack.defer(async () => void (await node.stop("SIGKILL")));
   await node.untilPrinted("node.started");
-  const inside = ["nsenter", "--target", `${node.pid}`, "--net"];
+  return node;
+}
+
+/** The words that run a command in the network namespace of this process. */
+const beside = ({ pid }: { pid: number }) => ["nsenter", "--target", `${pid}`, "--net"];
+
+test.if(canIsolate)("another machine is refused on every port and link", async () => {
+  const env = { ...COMMON, ROLE: "follower", PORT: "5000", REDIS_PORT: "6379" };
+  await using stack = new AsyncDisposableStack();
+  const node = await start(stack, env, ISOLATED);
+  const inside = beside(node);
   const send = (host: string, port: string, text: string) =>
     Bun.spawn([...inside, process.execPath, "-e", SEND, host, port, text]).stdout.text();
 
@@ -43,33 +55,46 @@ test.if(canIsolate)("another machine is refused on every port and link", async (
   const group = { ...COMMON, PORT: "5001", FOLLOWERS: `${ELSEWHERE}:5000` };
   const unstarted = await runKvnode(["serve"], { env: group, command });
   expect(unstarted).toMatchObject({ code: 2, stderr: expect.stringMatching(REMEDIES) });
-  const leader = startKvnode(["serve"], { env: { ...group, HOST: "0.0.0.0" }, command });
-  stack.defer(async () => void (await leader.stop("SIGKILL")));
+  const leader = await start(stack, { ...group, HOST: "0.0.0.0" }, inside);
   await leader.untilPrinted("serves only its own machine (protected mode): on that node, set");
 });
 
 test.if(canIsolate)("a node sends nothing to a stored member on another machine", async () => {
   const DATA_DIR = newDirectory();
-  const command = [...ISOLATED, ...KVNODE_COMMAND];
-  const env = { ...COMMON, DATA_DIR, PORT: "5001" };
-  const open = { ...env, HOST: "0.0.0.0", FOLLOWERS: `${ELSEWHERE}:5000` };
-  const before = startKvnode(["serve"], { env: open, command });
-  await before.untilPrinted("node.started");
-  await before.stop();
-  // The Redis port stands in for the member, because the refusal precedes any request.
-  const node = startKvnode(["serve"], { env: { ...env, REDIS_PORT: "5000" }, command });
+  const open = { ...COMMON, HOST: "0.0.0.0" };
   await using stack = new AsyncDisposableStack();
-  stack.defer(async () => void (await node.stop("SIGKILL")));
+  const follower = await start(stack, { ...open, ROLE: "follower", PORT: "5000" }, ISOLATED);
+  const own = { DATA_DIR, PORT: "5001" };
+  const group = { ...open, ...own, FOLLOWERS: `${ELSEWHERE}:5000` };
+  const before = await start(stack, group, beside(follower));
+  await before.untilPrinted("leader.leads");
+  await before.stop();
+  const node = await start(stack, { ...COMMON, ...own }, beside(follower));
   await node.untilPrinted(`${ELSEWHERE}:5000 is on another machine`);
+});
+
+test("nodes on one machine form a group without any setting for access", async () => {
+  const [port, other] = freePorts(2);
+  await using stack = new AsyncDisposableStack();
+  await start(stack, { ...COMMON, ROLE: "follower", PORT: `${other}` });
+  const env = { ...COMMON, PORT: `${port}`, FOLLOWERS: `localhost:${other}` };
+  const leader = await start(stack, env);
+  const put = { method: "PUT", body: '{"value":1}' };
+  await leader.until(async () => (await fetch(`http://127.0.0.1:${port}/kv/a`, put)).ok);
+  const read = await fetch(`http://127.0.0.1:${other}/kv/a`);
+  expect([read.status, read.headers.get("connection")]).toEqual([200, null]);
+  // The port has two listeners now, but still no room for another node.
+  for (const place of [{}, { HOST: "127.0.0.1" }]) {
+    const { stderr } = await runKvnode(["serve"], { env: { ...env, ...place } });
+    expect(stderr).toContain("is in use");
+  }
 });
 
 test("a page under a foreign host name can neither read nor write", async () => {
   const [port = 0] = freePorts(1);
   const env = { ...COMMON, HOST: "127.0.0.1", PORT: `${port}`, ALLOWED_HOSTS: "kv.example" };
-  const node = startKvnode(["serve"], { env });
   await using stack = new AsyncDisposableStack();
-  stack.defer(async () => void (await node.stop("SIGKILL")));
-  await node.untilPrinted("node.started");
+  await start(stack, env);
   const ask = (call: string, host: string) =>
     sendRaw(port, `${call} HTTP/1.1\r\nHost: ${host}\r\nConnection: close\r\n\r\n`);
 

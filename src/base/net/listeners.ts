@@ -4,6 +4,7 @@
  * and gets all new connections, and the old one stops once its connections have drained.
  */
 
+import { attempt } from "../attempt.ts";
 import { hostAndPort } from "../endpoints/loopback.ts";
 import { Owner } from "../scheduling/owner.ts";
 import { systemClock } from "../scheduling/system-clock.ts";
@@ -44,6 +45,16 @@ export class Listeners<L extends Listener> {
     this.#newest = this.#add(open(shared));
     if (!shared) return;
     this.#clock.after(this.#steer() ? drainMs : 0, () => this.#retire(old));
+  }
+
+  /**
+   * Adds a listener for one address of the port, which then gets that address's connections.
+   * Returns undefined if the system can't share the port. Do not combine it with `replace`.
+   */
+  addBeside(open: () => L): L | undefined {
+    const listener = sharePort(this.port) ? attempt(open) : undefined;
+    if (listener !== undefined) this.all.add(listener);
+    return listener;
   }
 
   /** Resolves when all listeners have stopped. */

@@ -46,7 +46,7 @@ export interface ConnectionCounts {
   readonly refused: number;
 }
 
-/** The port's servers. There are several for a while after a certificate is replaced. */
+/** The port's servers. There are several in protected mode, and after a certificate's renewal. */
 type Watched = Pick<Listeners<Server<unknown>>, "all" | "newest" | "port">;
 
 /** Enough for two connections from every member of the largest group. */

@@ -121,7 +121,8 @@ export async function serveProcess<Link>(options: ServeOptions<Link>): Promise<v
     logger,
     members: () => peers?.(),
   });
-  const open = () => listen({ ...http, identity, screen });
+  const separatesLoopback = configured.protectedMode === "kvnode";
+  const open = () => listen({ ...http, identity, screen, separatesLoopback });
   const server = opensHttp ? startupStep(open) : undefined;
   const stalls = new StallMonitor({ clock: systemClock, logger });
   using checking = new Owner(systemClock);

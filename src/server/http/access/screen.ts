@@ -12,8 +12,11 @@ import { receivedPathOf } from "../request/path.ts";
 import { errorAnswer } from "../response/answers.ts";
 import { createHostCheck, type Members } from "./host-names.ts";
 
-/** Returns a refusal, or undefined if the request may continue. */
-export type Screen = (request: Request) => Response | undefined;
+/**
+ * Returns a refusal, or undefined if the request may continue. `isLocal` says that the request is
+ * already known to come from this machine.
+ */
+export type Screen = (request: Request, isLocal?: boolean) => Response | undefined;
 
 interface ScreenParts {
   readonly access: Access | undefined;
@@ -30,7 +33,8 @@ export function createScreen(
   const checkHost = createHostCheck(security, members);
   if (mode === undefined) return checkHost;
   const admitsPeers = mode === "redis" && access?.peers.required === true;
-  return (request) => {
+  return (request, isLocal) => {
+    if (isLocal) return checkHost?.(request);
     const from = connections.addressOf(request);
     if (isServed(mode, from) || (admitsPeers && mustProve(request))) return checkHost?.(request);
     logDenial(logger, from);

@@ -46,6 +46,11 @@ export interface ListenOptions<Data> {
   readonly access?: Access | undefined;
   /** Undefined if every machine and every host name is served. */
   readonly screen?: Screen | undefined;
+  /**
+   * Whether 127.0.0.1 gets a listener of its own. Its requests need no lookup of the client's
+   * address, which would add a tenth to the cost of a read.
+   */
+  readonly separatesLoopback?: boolean;
   readonly fetch: (request: Request) => Response | Promise<Response>;
 }
 
@@ -72,7 +77,7 @@ export function listen<Data>(options: ListenOptions<Data>): Listeners<Server<Dat
   const withHost = certificates?.server === undefined ? withAnyHost : withLongHost;
 
   function answer(received: Request, server: Server<Data>) {
-    const denied = screen?.(received);
+    const denied = screen?.(received, server === loopback);
     if (denied) return denied;
     const request = withHost(received, connections);
     // Handle peers first: nodes must be able to connect however many clients there are.
@@ -91,10 +96,16 @@ export function listen<Data>(options: ListenOptions<Data>): Listeners<Server<Dat
     const { params } = received as Partial<BunRequest>;
     const answered =
       connections.refuseRequest(request) ?? refuseRewrittenUrl(request, params) ?? fetch(request);
-    return server === servers.newest ? answered : withConnectionClose(answered);
+    const isCurrent = server === servers.newest || server === loopback;
+    return isCurrent ? answered : withConnectionClose(answered);
   }
 
-  function open(port: number, tls: ServerTls | undefined, reusePort: boolean): Server<Data> {
+  function open(
+    port: number,
+    tls: ServerTls | undefined,
+    reusePort: boolean,
+    hostname = host,
+  ): Server<Data> {
     // `Bun.serve` has no option for the header limit. The executable sets it with a flag, which
     // saves loading node:http.
     if (!process.execArgv.includes(`--max-http-header-size=${HEADER_BYTES_MAX}`)) {
@@ -102,7 +113,7 @@ export function listen<Data>(options: ListenOptions<Data>): Listeners<Server<Dat
     }
     try {
       return Bun.serve<Data>({
-        hostname: host,
+        hostname,
         port,
         reusePort,
         // Bun's server can't verify an optional client certificate, so it requests only a required
@@ -123,6 +134,11 @@ export function listen<Data>(options: ListenOptions<Data>): Listeners<Server<Dat
 
   // No port reuse: a second node on this port would silently take half of the connections.
   const servers = new Listeners(open(options.port, certificates?.server, false));
+  // A renewed certificate would have to replace both listeners.
+  const loopback =
+    options.separatesLoopback && certificates?.server === undefined
+      ? servers.addBeside(() => open(servers.port, undefined, true, "127.0.0.1"))
+      : undefined;
   connections.watch(servers);
   // After this time, every connection has had its last response or has timed out.
   const drainMs = 1000 * (idleSeconds(options) || IDLE_SECONDS_MAX) + IDLE_MARGIN_MS;
