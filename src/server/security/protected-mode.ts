@@ -14,6 +14,7 @@ import type { Logger } from "#base/logging/log.ts";
 import { headerIn } from "#base/net/http-connection.ts";
 import { lookUp } from "#base/net/lookup.ts";
 import { systemClock } from "#base/scheduling/system-clock.ts";
+import { named } from "#base/text/terms.ts";
 import { configuredPeers } from "../config/read-settings.ts";
 import { SettingError } from "../config/setting.ts";
 import type { ProtectedMode, Settings } from "../config/settings.ts";
@@ -26,14 +27,17 @@ const INTERFACES_MS = 1_000;
 /** How long a start waits for the names of peers. Later answers are checked at each dial. */
 const LOOKUPS_MS_MAX = 1_000;
 
-const REMEDIES =
-  "set REQUIREPASS or TOKENS_FILE (and PEER_SECRET if it has peers), or HOST=0.0.0.0 if its " +
-  "network is trusted";
+function remedies(): string {
+  return (
+    `set ${named("REQUIREPASS")} or ${named("TOKENS_FILE")} (and ${named("PEER_SECRET")} if it ` +
+    `has peers), or ${named("HOST")}=0.0.0.0 if its network is trusted`
+  );
+}
 
 /** What another machine is told. Redis's own words stay, because clients match them. */
 export function refusalIn(mode: ProtectedMode): string {
   return mode === "kvnode"
-    ? `This node is running in protected mode, and serves only its own machine: ${REMEDIES}.`
+    ? `This node is running in protected mode, and serves only its own machine: ${remedies()}.`
     : "Redis is running in protected mode because protected mode is enabled and no password is " +
         "set for the default user. Only clients on its own host may connect. Start it with " +
         "requirepass, or with protected-mode no if its network is trusted.";
@@ -48,7 +52,7 @@ export function logDenial(logger: Logger, from: string): void {
 export function whyDenied(head: string): string | undefined {
   const mode = headerIn(head, PROTECTED_HEADER);
   if (mode === undefined) return undefined;
-  const remedy = mode === "redis" ? "set KVNODE_PEER_SECRET, or protected-mode no" : REMEDIES;
+  const remedy = mode === "redis" ? "set KVNODE_PEER_SECRET, or protected-mode no" : remedies();
   return `it serves only its own machine (protected mode): on that node, ${remedy}`;
 }
 
@@ -77,7 +81,7 @@ export function interfaceAddresses(): readonly string[] {
 export function whyOutOfReach(peer: string): string {
   return (
     `${new URL(peer).host} is on another machine, but this node serves only its own ` +
-    `(protected mode): ${REMEDIES}`
+    `(protected mode): ${remedies()}`
   );
 }
 
