@@ -134,6 +134,7 @@ test("a follower waits for its leader after a pause, and fails reads without one
   using other = dial(pair.follower);
   await other.ask("PING");
   pair.leader.kill("SIGKILL");
+  expect(await other.ask("XREAD BLOCK 1 STREAMS events 0")).toStartWith("-TRYAGAIN");
   for (const reply of await waiting) expect(reply).toMatch(/^-TRYAGAIN/);
   const local = await reader.oneByOne(["READONLY", "GET kept", "DBSIZE"]);
   expect(local).toEqual([OK, bulk("1"), ":1\r\n"]);

@@ -65,7 +65,12 @@ async function replyTo(wait: Wait, client: Client): Promise<string | undefined> 
     client.keyspace.writes.addUnseen(client.keyspace.partitionOf(wait.call.key));
   }
   const answer = await waiting.answer;
-  return answer && client.keyspace.served(answer).results[0]?.value;
+  if (answer !== undefined) return client.keyspace.served(answer).results[0]?.value;
+  if (wait.call.writes || wait.call.pins) return undefined;
+  // A wait also times out without a leader, or at one that has been replaced. For XREAD, nil says
+  // that there are no entries, so that must be a current read.
+  const [found] = await client.keyspace.run([wait.call]);
+  return found?.value;
 }
 
 /**
