@@ -43,6 +43,24 @@ test("a node keeps its data by default, whatever is started in its place", async
   expect(again.stdout()).not.toContain("storage.other_data");
 });
 
+test("a leader applies another WRITE_QUORUM, and refuses to ignore more FOLLOWERS", async () => {
+  const cwd = newDirectory();
+  const [port = 0, followerPort = 0, unusedPort = 0] = freePorts(3);
+  const FOLLOWERS = `${HOST}:${followerPort}`;
+  const follower = startIn(cwd, followerPort, { ROLE: "follower" });
+  const first = startIn(cwd, port, { FOLLOWERS, WRITE_QUORUM: "0" });
+  await Promise.all([first, follower].map((node) => waitUntilReady(node)));
+  expectExit(await first.stop(), 0);
+
+  const grown = startIn(cwd, port, { FOLLOWERS: `${FOLLOWERS},${HOST}:${unusedPort}` });
+  expectExit(await grown.finished, 2, ONE_SENTENCE, "with 1 follower, but FOLLOWERS lists 2");
+
+  const again = startIn(cwd, port, { FOLLOWERS, WRITE_QUORUM: "1" });
+  await again.untilPrinted("quorum.changed");
+  const written = await fetch(`${again.url}/kv/order`, { method: "PUT", body: '{"value":"paid"}' });
+  expect(await written.json()).toMatchObject({ acks: 1, required: 1 });
+});
+
 test("a node that can't create its directory names both choices, and memory works", async () => {
   const [cwd, port] = [newDirectory(), freePort()];
   // Unlike a mode, a file in the way also stops root.

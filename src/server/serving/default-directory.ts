@@ -7,6 +7,7 @@ import { join } from "node:path";
 import { DATABASE_FILE, IN_MEMORY } from "#base/process/data-names.ts";
 import { UsageError } from "#base/process/exit-code.ts";
 import { kvnode, named } from "#base/text/terms.ts";
+import { count } from "#base/text/words.ts";
 import { StorageError } from "#core/contracts/interfaces/storage.ts";
 import { hasOnlyBeenAlone } from "#core/replication/node/lone-data.ts";
 import type { Node } from "#core/replication/node/node.ts";
@@ -48,5 +49,25 @@ export function refuseLeftoverOfSingleNode(node: Node, settings: GroupNodeSettin
     `${directory} holds the data of a single node, which would not copy its writes to the nodes ` +
       `in ${list}; to create a new group, move that directory away, or to keep the data, start ` +
       `this node without ${list} and add the others with \`${kvnode("member add")}\`.`,
+  );
+}
+
+/**
+ * Throws UsageError if FOLLOWERS lists more nodes than the stored group has ever had. The group
+ * would ignore the additional ones, and a write quorum that counts on them would never apply.
+ */
+export function refuseLeftoverOfSmallerGroup({ group }: Node, settings: GroupNodeSettings): void {
+  const { dataDirectory: directory, followers, members, role } = settings;
+  if (directory === undefined || !isDefaultDirectory(directory)) return;
+  if (role !== "leader" || members !== undefined || group.empty) return;
+  const stored = group.roster.unmoved;
+  if (stored === undefined || followers.length < stored.nextSlot) return;
+  const size = count(stored.members.length - 1, "follower");
+  const list = named("FOLLOWERS");
+  throw new UsageError(
+    `${directory} holds the data of a group with ${size}, but ${list} lists ` +
+      `${followers.length}; to create a new group, move the directories of all its nodes away, ` +
+      `or to keep the data, start this node with its earlier ${list} and add the others ` +
+      `with \`${kvnode("member add")}\`.`,
   );
 }

@@ -10,7 +10,7 @@ import { groupDirectory } from "#core/routing/peers/directory.ts";
 import { unloadedInDataDirectory } from "../config/redis-files.ts";
 import { isStrict } from "../config/security.ts";
 import type { GroupNodeSettings } from "../config/settings.ts";
-import { refuseLeftoverOfSingleNode } from "./default-directory.ts";
+import { refuseLeftoverOfSingleNode, refuseLeftoverOfSmallerGroup } from "./default-directory.ts";
 import type { Extension } from "./extension.ts";
 import { createForward } from "./forward.ts";
 import { DRAIN_MS, servePeerNode } from "./peer-node.ts";
@@ -58,6 +58,7 @@ export function serveGroupNode(
         async prepare() {
           checkLoneData(node);
           refuseLeftoverOfSingleNode(node, configured);
+          refuseLeftoverOfSmallerGroup(node, configured);
           anyKey.watchOutages();
           membership.start();
           // Check whether this node already belongs to a group, unless the OS has just chosen its
