@@ -6,7 +6,7 @@ import { named } from "#base/text/terms.ts";
  * the formats of a level only when all of its nodes support them.
  *
  *   7  the highest level of release 1.0.0-rc.2
- *   8  a hash with field TTLs stays packed; a quorum entry names the decision that it continues;
+ *   8  a hash with field TTLs stays packed; a quorum entry names the last decision on the quorum;
  *      a leader confirms read barriers and holds a lease
  */
 export const FEATURE_LEVEL_MIN = 7;

@@ -82,7 +82,7 @@ export function isStable({ writes, elections, target }: QuorumState): boolean {
   return writes === target && elections === target;
 }
 
-/** `decision` is given if the entry only continues an earlier decision; see `decisionOf`. */
+/** `decision` names the decision that the entry makes or continues; see `decisionOf`. */
 export function quorumToValue(quorum: QuorumState, decision?: string): string {
   const { writes, elections, target, revert, defaultQuorum, membership } = quorum;
   return JSON.stringify({
@@ -132,10 +132,15 @@ export function lastingQuorum({ revert, target }: QuorumState): number {
 /**
  * Identifies the last decision on the lasting quorum, by the version of the entry that made it. The
  * number of followers could not, because the quorum may have changed and changed back. An entry
- * that decides nothing, such as a new member's, names the decision before it. Below feature level 8
- * none does, so each counts as a decision.
+ * that decides nothing, such as a new member's, names the decision before it. One that decides
+ * names itself, because an election gives it a new version if it is uncommitted. Below feature
+ * level 8 no entry names a decision, so each version counts as one.
  */
 export function decisionOf(entry: Entry | undefined): string {
   if (entry?.value === undefined) return "0.0";
-  return (JSON.parse(entry.value) as StoredQuorum).decision ?? `${entry.epoch}.${entry.sequence}`;
+  return (JSON.parse(entry.value) as StoredQuorum).decision ?? decisionAt(entry);
+}
+
+export function decisionAt({ epoch, sequence }: Pick<Entry, "epoch" | "sequence">): string {
+  return `${epoch}.${sequence}`;
 }

@@ -26,6 +26,7 @@ import type {
 } from "../../contracts/protocol/replica-state.ts";
 import { type Entry, toEntry, type Write } from "../../entries/formats/entry.ts";
 import {
+  decisionAt,
   decisionOf,
   isStable,
   jointQuorum,
@@ -70,7 +71,7 @@ export interface LeaderOptions extends InitialState {
   readonly assigned?: boolean;
   /** Approximate size of one catch-up page, in UTF-16 code units. */
   readonly pageBudget: number;
-  /** Whether the feature level lets a quorum entry name an earlier decision; see `decisionOf`. */
+  /** Whether the feature level lets a quorum entry name its decision; see `decisionOf`. */
   readonly namesDecisions?: () => boolean;
 }
 
@@ -558,9 +559,10 @@ export class Leader<Waiter> {
     assertRule(quorum.elections <= quorum.writes, "elections assume no more than writes need");
     assertRule(quorum.writes >= this.#assumed, "writes need what any candidate may assume");
     this.#quorum = quorum;
-    const continues = !decides && this.#namesDecisions?.() === true;
-    const decision = continues ? decisionOf(this.#replica.get(QUORUM_KEY)) : undefined;
-    const value = quorumToValue(quorum, decision);
+    const decision = decides
+      ? decisionAt({ epoch: this.epoch, sequence: this.#sequence + 1 })
+      : decisionOf(this.#replica.get(QUORUM_KEY));
+    const value = quorumToValue(quorum, this.#namesDecisions?.() ? decision : undefined);
     const entry = this.accept([{ key: QUORUM_KEY, value }], nowMs)[0] as Entry;
     this.#quorumSequence = entry.sequence;
     return entry;

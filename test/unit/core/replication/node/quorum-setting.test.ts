@@ -118,6 +118,17 @@ describe("a changed WRITE_QUORUM", () => {
     expect([quorum(), pending()[0]]).toEqual([to, undefined]);
   });
 
+  test("applies if the election gives the last decision a new version", async () => {
+    const { group, set, settle, quorum, warnings } = await start(MANUAL);
+    // Without this follower, the higher quorum stays uncommitted.
+    group.follower(1).stop();
+    await set(2);
+    group.leader.restart({ writeQuorum: 0 });
+    group.follower(1).start();
+    await settle();
+    expect([quorum(), warnings("settings.differ")]).toEqual([0, []]);
+  });
+
   test("applies if the setting was unset before, and stays if it is unset again", async () => {
     const { group, restart, quorum, warnings } = await start({ ...MANUAL, defaultQuorum: true });
     await restart(group.leader, { writeQuorum: 2, defaultQuorum: false });
