@@ -38,6 +38,7 @@ const routesOf = (key: string) => [
   `/kv?prefix=${key}`,
   `/usage?prefix=${key}`,
   "/databases?",
+  "/keys?",
   `/get/${key}?`,
   `/read?key=${key}`,
 ];

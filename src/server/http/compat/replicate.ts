@@ -10,6 +10,7 @@ import type { PartitionedService } from "#core/contracts/interfaces/service.ts";
 import { checkKey } from "#core/contracts/requests/keys.ts";
 import { optional, rare, text, texts, whole } from "#core/contracts/schema.ts";
 import { clientGone } from "../connections.ts";
+import { LOCAL_IN_QUERY, untilReadable } from "../kv/current-reads.ts";
 import { ANY_VALUE, answerLike, KEY_IN_PATH } from "../openapi/openapi.ts";
 import type { HttpParts } from "../parts.ts";
 import { invalidField, parseObject, readBody } from "../request/body.ts";
@@ -24,6 +25,7 @@ import {
   type ErrorForm,
   ITEM,
   ITEM_IN_QUERY,
+  KEY_READ,
   readItemAt,
   readItemOrQuery,
   VALUE_FAILURES,
@@ -78,9 +80,10 @@ const REPLICATE_DOC: CompatDoc = {
 export function keysPull(parts: HttpParts, own: Pick<PartitionedService, "keys" | "pull">) {
   const route = dialect(parts, "keysPull", toError);
   return [
-    route("GET /keys", KEYS_DOC, (request) =>
-      streamMembers(own.keys(), KEY_LIST, parts.scheduler.pacer.slice(clientGone(request))),
-    ),
+    route("GET /keys", KEYS_DOC, async (request) => {
+      await untilReadable(request, parts);
+      return streamMembers(own.keys(), KEY_LIST, parts.scheduler.pacer.slice(clientGone(request)));
+    }),
     route("POST /replicate/*", REPLICATE_KEY_DOC, async (request) =>
       insert(parts, await readItemAt("/replicate/", request, parts)),
     ),
@@ -119,8 +122,9 @@ const KEYS_DOC: CompatDoc = {
   description:
     "Streams the keys of all local replicas in key order. To list the keys of a whole " +
     "partitioned cluster, use GET /kv.",
+  parameters: [LOCAL_IN_QUERY],
   answer: answerLike("Live keys.", { keys: ["greeting"] }, ["keys"]),
-  failures: { storage_failed: "The disk is failing." },
+  failures: { ...KEY_READ.failures, storage_failed: "The disk is failing." },
 };
 
 const REPLICATE_KEY_DOC: CompatDoc = {
