@@ -95,6 +95,8 @@ test("a node that is cut off fails every default read, and still serves local on
     expect([path, local.status]).toEqual([path, 200]);
   });
   const exported = runKvnode(["export", "-", "--stale", "--node", urls[1] as string]);
+  const got = runKvnode(["get", "route0", "--node", urls[1] as string]);
   await Promise.all(checked);
+  expect(await got).toMatchObject({ code: 3, stdout: "" });
   expect(await exported).toMatchObject({ code: 0, stdout: expect.stringContaining("route0") });
 });

@@ -3,7 +3,7 @@
 import { type Command, Option } from "commander";
 import { elementTexts, memberTexts } from "#base/encoding/json-text.ts";
 import { type CollectionType, describeCollection } from "#base/keyspace/collection-types.ts";
-import { CommandError } from "#base/process/exit-code.ts";
+import { CommandError, EXIT } from "#base/process/exit-code.ts";
 import { kvnode } from "#base/text/terms.ts";
 import type { Reply } from "../../client/exchange.ts";
 import {
@@ -78,6 +78,8 @@ async function get(key: string, options: GetOptions): Promise<void> {
     if (reply.status === 404 && reply.body.error === "not_found") {
       throw new CommandError(`There is no key ${showKey(key)} at ${client.url}.`);
     }
+    // A script must not mistake a read that failed for a key that does not exist.
+    if (reply.status > 500) throw new CommandError(refusal(reply).message, EXIT.unreachable);
     if (!reply.ok) throw refusal(reply);
     const { type, next } = reply.body;
     if (!options.json) (type === undefined ? printValue : printMembers)(reply, options);
