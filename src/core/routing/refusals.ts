@@ -80,7 +80,7 @@ export function readLost(to: string, details: KvError["details"]): KvError {
     code: "forward_lost",
     message:
       `The read was forwarded to ${to}, which did not respond in time; try again, or use ` +
-      "level=local.",
+      "level=local, or READONLY on the Redis port.",
     details,
   });
 }

@@ -17,7 +17,7 @@ import type { SendingParts } from "./sender.ts";
 const FAILURES = {
   quorum_timeout:
     "Too few followers responded in time to confirm this key's committed value; try " +
-    "again, or read with level=local.",
+    "again, or read with level=local, or READONLY on the Redis port.",
   stopping: "This node is stopping; try again when it is back.",
   leader_changed: "This node is no longer the leader; send the request to the new leader.",
 };
