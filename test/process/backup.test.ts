@@ -184,6 +184,11 @@ describe("another client's write during a restore", () => {
     ]);
     expect(await get("stock")).toMatchObject({ value: 9 });
   });
+
+  test("is reported if it only gives a key a TTL", async () => {
+    const { finished } = await restoreBeside("/databases", { renew: "stock", ttl: "1h" });
+    expect([finished.code, finished.stderr]).toEqual([0, expect.stringContaining('as "stock"')]);
+  });
 });
 
 test("the commands in docs/operate/backup.md run as written", async () => {

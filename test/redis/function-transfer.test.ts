@@ -11,6 +11,7 @@ import { BackupCheck } from "#tools/cli/transfer/backup-format.ts";
 import { startHttpWorkers } from "../support/in-process/http-workers.ts";
 import { type GroupNode, runKvnode, startKvnode } from "../support/processes/kvnode-process.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
+import { serveLocally } from "../support/stand-ins/local-server.ts";
 import { hasRedis, portOf, redisNodes } from "./nodes.ts";
 
 const { nodes, directory } = redisNodes();
@@ -135,6 +136,24 @@ test("a restore takes the last state of each library, and writes no key if one f
   const { code, stderr } = await runKvnode(["restore", "-", "--node", leader.url], { stdin });
   expect([code, stderr]).toEqual([2, expect.stringContaining("library b was not loaded. Missing")]);
   expect([await target.dbsize(), await target.function("LIST")]).toEqual([0, []]);
+});
+
+test("a restore reports a library that another client replaces meanwhile", async () => {
+  await filled(leader);
+  const { stdout: stdin } = await run(leader, ["backup", "-"]);
+  const target = await emptied(leader);
+  using proxy = serveLocally(async (request) => {
+    const { method, headers } = request;
+    const body = await request.text();
+    const { pathname, search } = new URL(request.url);
+    if (pathname === "/batch") {
+      await target.function("LOAD", "REPLACE", sourceOf("shop", "shop", "new"));
+    }
+    return fetch(leader.url + pathname + search, { method, headers, ...(body && { body }) });
+  });
+  const { code, stderr } = await runKvnode(["restore", "-", "--node", proxy.url.origin], { stdin });
+  expect([code, stderr]).toEqual([0, expect.stringContaining("changed 1 function library (shop)")]);
+  expect(await target.fcall("shop", 0)).toBe("new");
 });
 
 test("libraries change over HTTP, and count toward the digest but not the keys", async () => {

@@ -30,7 +30,11 @@ async function following(...target: Parameters<typeof kvnode>) {
 
 async function expectCurrent(running: ReturnType<typeof start>, copiedAgain: number) {
   const { code, stdout, stderr } = await running.stop();
-  expect([code, stderr]).toEqual([0, expect.stringContaining("the copy is current")]);
+  expect([code, stderr]).toEqual([
+    copiedAgain > 0 ? 1 : 0,
+    expect.stringContaining("the copy is current"),
+  ]);
+  expect(stderr.includes("has undone the deletes")).toBe(copiedAgain > 0);
   expect(JSON.parse(stdout)).toMatchObject({ stillWritten: 0, copiedAgain });
   expect(stderr.includes("another client had removed")).toBe(copiedAgain > 0);
   return stderr;
@@ -169,7 +173,7 @@ describe.if(hasReference())("another client", () => {
     await to.client.flushall();
     const { code, stderr } = await running.stop();
     await stopWriting();
-    expect([code, stderr]).toEqual([0, expect.stringContaining("still being written")]);
+    expect([code, stderr]).toEqual([1, expect.stringContaining("still being written")]);
     expect(await to.client.keys("key:*")).toHaveLength(KEYS);
   });
 
@@ -204,13 +208,16 @@ describe.if(hasReference())("another client", () => {
     await expectFailure(running, "The copy is incomplete");
   });
 
-  test("flushes the function libraries", async () => {
+  test.each(["deletes", "replaces", "loads"])("%s a function library", async (action) => {
     const [from, to] = await Promise.all([redis(), kvnode()]);
-    await from.client.function("LOAD", LIBRARY);
+    if (action !== "loads") await from.client.function("LOAD", LIBRARY);
     const running = await follow(from, to, "--json");
-    await to.client.function("FLUSH");
-    await expectCurrent(running, 0);
-    expect(await to.client.fcall("one", 0)).toBe(1);
+    if (action === "deletes") await to.client.function("FLUSH");
+    else await to.client.function("LOAD", "REPLACE", LIBRARY.replace("1", "2"));
+    await from.client.function("LOAD", "REPLACE", LIBRARY);
+    const written = await to.client.function("LIST", "WITHCODE");
+    await expectFailure(running, "Another client has changed 1 function library (shop)");
+    expect(await to.client.function("LIST", "WITHCODE")).toEqual(written);
   });
 });
 

@@ -90,10 +90,12 @@ async function restore(file: string, options: RestoreOptions): Promise<void> {
   using own = new OwnWrites(() => writer.nowMs);
   writer.guard = restoreGuard(own);
   const { entries, expired } = await writeAll(writer, source, check);
-  const changedByOthers = await reportOtherWrites(client, own).catch((error: unknown) => {
-    const problem = "The restored keys were not checked for later writes of other clients.";
-    printNote(`${problem} ${asFailure(error).message}`);
-  });
+  const changedByOthers = await reportOtherWrites(client, own, check.libraries).catch(
+    (error: unknown) => {
+      const problem = "The restored keys were not checked for later writes of other clients.";
+      printNote(`${problem} ${asFailure(error).message}`);
+    },
+  );
   if (expired > 0) printNote(`Left out ${count(expired, "expired entry", "expired entries")}.`);
   const rare = { expired: expired || undefined, changedByOthers: changedByOthers || undefined };
   if (options.json) printJson({ file, entries, libraries, ...rare });

@@ -58,12 +58,20 @@ export async function libraryHashes(client: NodeClient, partition: number) {
   return new Map(listed.map(({ name, sha1 }) => [name, sha1]));
 }
 
-/** Returns those of the loaded libraries that the store still has, or all if it may not say. */
-export async function keptLibraries(client: NodeClient, loaded: Sources): Promise<Sources> {
-  if (loaded.size === 0) return loaded;
+/**
+ * Returns those of `names` that another client has loaded, replaced or deleted: the store's state
+ * of such a library is in none of `expected`. Returns none if the store may not say.
+ */
+export async function changedLibraries(
+  client: NodeClient,
+  names: readonly string[],
+  expected: readonly Sources[],
+): Promise<string[]> {
+  if (names.length === 0) return [];
   const hashes = await libraryHashes(client, 0).catch(ignoreForbidden);
-  if (hashes === undefined) return loaded;
-  return new Map([...loaded].filter(([name, source]) => hashes.get(name) === hash("sha1", source)));
+  if (hashes === undefined) return [];
+  const hashOf = (source: Buffer | undefined) => source && hash("sha1", source);
+  return names.filter((name) => expected.every((it) => hashOf(it.get(name)) !== hashes.get(name)));
 }
 
 export function countLibraries(amount: number): string {

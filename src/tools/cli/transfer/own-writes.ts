@@ -68,6 +68,13 @@ export class OwnWrites implements Disposable {
     return !(written.isPresent && this.#isDue(written.fieldExpiryMs));
   }
 
+  /** Whether another client has added or removed the key's TTL, which keeps its version. */
+  hasOtherTtl(db: number, key: string, found: { version: string; ttl?: string | undefined }) {
+    const written = this.get(db, key);
+    if (!written?.isPresent || found.version !== written.version) return false;
+    return (found.ttl === undefined) !== (written.expiresAtMs === null);
+  }
+
   /** Whether the key's absence can be due to its expiry, or to that of its fields. */
   mayHaveExpired(db: number, key: string): boolean {
     const written = this.get(db, key);

@@ -8,6 +8,7 @@ import { ignoreFailure } from "../nodes/errors.ts";
 import { listPages, type NodeClient } from "../nodes/node-client.ts";
 import { reachNode } from "../nodes/reach.ts";
 import type { Conflict, Guard } from "./bulk-writer.ts";
+import { changedLibraries, type Sources, showLibraries } from "./libraries.ts";
 import type { OwnWrites } from "./own-writes.ts";
 
 /** Another client has written a key that the restore was about to write. */
@@ -28,9 +29,13 @@ export function restoreGuard(own: OwnWrites): Guard {
 
 /**
  * Reports the writes of other clients that did not get in the restore's way, and so have stayed.
- * Returns how many keys they concern.
+ * Returns how many keys and libraries they concern.
  */
-export async function reportOtherWrites(client: NodeClient, own: OwnWrites): Promise<number> {
+export async function reportOtherWrites(
+  client: NodeClient,
+  own: OwnWrites,
+  libraries: Sources,
+): Promise<number> {
   // A follower may lack the last writes, but it can be the only node that this machine reaches.
   const { role, leader } = await client.status();
   const reached = role === "follower" && leader ? reachNode(client, leader) : undefined;
@@ -44,7 +49,7 @@ export async function reportOtherWrites(client: NodeClient, own: OwnWrites): Pro
       for (const item of items) {
         const key = exactKey(item.key, item.keyBase64);
         if (own.isLasting(db, key)) intact += 1;
-        if (!own.isForeign(db, key, item.version)) continue;
+        if (!own.isForeign(db, key, item.version) && !own.hasOtherTtl(db, key, item)) continue;
         written += 1;
         example ||= show(db, key);
       }
@@ -61,5 +66,9 @@ export async function reportOtherWrites(client: NodeClient, own: OwnWrites): Pro
   if (removed > 0) {
     printNote(`Another client or an eviction has removed ${count(removed, "restored key")}.`);
   }
-  return written + removed;
+  const changed = await changedLibraries(node, [...libraries.keys()], [libraries]);
+  if (changed.length > 0) {
+    printNote(`Another client has changed ${showLibraries(changed)}; its changes were kept.`);
+  }
+  return written + removed + changed.length;
 }

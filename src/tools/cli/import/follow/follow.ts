@@ -7,18 +7,17 @@ import { selectedDatabase } from "../../nodes/database.ts";
 import { asFailure } from "../../nodes/errors.ts";
 import { clientOf } from "../../options/client-options.ts";
 import { BulkWriter } from "../../transfer/bulk-writer.ts";
-import { keptLibraries, type Sources } from "../../transfer/libraries.ts";
 import { OwnWrites } from "../../transfer/own-writes.ts";
 import { SkippedKeys, showKeyBytes } from "../input-file.ts";
 import { EntrySink } from "../redis/entry-sink.ts";
 import { alignClocks } from "../redis/expiry-times.ts";
 import { type RedisImportOptions, TICK_MS, targetOf } from "../redis/import-redis.ts";
-import { copyLibraries, readLibraries } from "../redis/libraries.ts";
 import { openServers } from "../redis/servers.ts";
 import { showAddress } from "../redis/url.ts";
 import { printImported, refuseSkipped } from "../report.ts";
 import { Target } from "../target.ts";
 import { LagDetector } from "./lag-detector.ts";
+import { followLibraries } from "./libraries.ts";
 import { bytesOf, showNames } from "./mirror.ts";
 import { OtherClients } from "./other-clients.ts";
 import { Passes } from "./passes.ts";
@@ -76,18 +75,12 @@ export async function followRedis(url: string, options: FollowOptions): Promise<
     for (const { redis } of sources) redis.call("ping").catch(() => {});
   };
   cleanup.adopt(setInterval(tick, TICK_MS), clearInterval);
-  const syncLibraries = async (earlier?: Sources) => {
-    const found = await readLibraries(sources.map(({ redis }) => redis));
-    if (found.sources === undefined) return { loaded: earlier, left: found.withheld };
-    return copyLibraries(found.sources, target.client, earlier);
-  };
   const copyAll = async () => {
-    const { loaded } = await syncLibraries();
+    const finishLibraries = await followLibraries(sources, target);
     const late = await passes.run();
     progress.end(0);
-    // Redis's CLIENT TRACKING does not report changes to libraries, so compare them again.
-    const { left } = await syncLibraries(loaded && (await keptLibraries(target.client, loaded)));
-    return { late, entries: await countCopyable(passes.mirrors), skippedLibraries: left };
+    const skippedLibraries = await finishLibraries();
+    return { late, entries: await countCopyable(passes.mirrors), skippedLibraries };
   };
   const { late, entries, skippedLibraries } = await copyAll().catch(async (error: unknown) => {
     await writer.drain();
@@ -107,6 +100,12 @@ export async function followRedis(url: string, options: FollowOptions): Promise<
   const counts = { stillWritten: late.length, copiedAgain: passes.copiedAgain };
   printImported({ from: showAddress(from), ...counts }, took, outcome);
   refuseSkipped(outcome, options);
+  if (passes.copiedAgain === 0) return;
+  // The deletes may be the application's, such as a logout or the last job of a queue.
+  throw new CommandError(
+    "The import has undone the deletes of another client in kvnode; find that client, and repeat " +
+      "the deletes that you need.",
+  );
 }
 
 /** `late` has the names of the keys that were written in Redis during the last pass. */

@@ -23,7 +23,7 @@ const EXAMPLES_MAX = 3;
 interface Change {
   readonly version: string;
   readonly isDelete: boolean;
-  readonly hasTtl: boolean;
+  readonly ttl: string | undefined;
 }
 
 export class OtherClients implements Guard, Disposable {
@@ -107,16 +107,14 @@ export class OtherClients implements Guard, Disposable {
     this.#connection?.abort();
   }
 
-  #isChanged(key: string, { version, isDelete, hasTtl }: Change): boolean {
+  #isChanged(key: string, change: Change): boolean {
     const { own } = this;
-    const written = own.get(this.#db, key);
+    const { version, isDelete } = change;
     if (!own.isForeign(this.#db, key, version)) {
-      // A new TTL keeps the key's version.
-      const isCurrent = !isDelete && written?.isPresent === 1 && version === written.version;
-      return isCurrent && hasTtl !== (written.expiresAtMs !== null);
+      return !isDelete && own.hasOtherTtl(this.#db, key, change);
     }
     if (isDelete) this.mayHaveRemoved ||= own.isLasting(this.#db, key);
-    else if (written?.isPresent) return true;
+    else if (this.isCopied(key)) return true;
     else if (this.added.size < EXAMPLES_MAX) this.added.add(bytesOfKey(key));
     return false;
   }
@@ -159,7 +157,7 @@ export class OtherClients implements Guard, Disposable {
       const parsed = JSON.parse(data) as ListedKey & { changes: ListedKey[] };
       for (const it of event === "batch" ? parsed.changes : [parsed]) {
         const isDelete = !("value" in it || "base64" in it || "type" in it);
-        const change = { version: it.version, isDelete, hasTtl: it.ttl !== undefined };
+        const change = { version: it.version, isDelete, ttl: it.ttl };
         this.#changes.set(exactKey(it.key, it.keyBase64), change);
       }
     }
