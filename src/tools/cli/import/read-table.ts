@@ -2,7 +2,7 @@
 
 import { tryParse } from "#base/encoding/json-text.ts";
 import { unescapeCell, unguardCell } from "../io/csv.ts";
-import { ESCAPED } from "../transfer/formats.ts";
+import { ESCAPED, splitType } from "../transfer/formats.ts";
 import { withTtlUnit } from "./check-entries.ts";
 import { type FileEntry, type InputFile, quote, selectsColumns, WrongFile } from "./input-file.ts";
 import { type Columns, columnName, findColumns, findHeader, type Header } from "./table-header.ts";
@@ -115,12 +115,20 @@ function entryOf({ cells, at }: Row, columns: Columns): FileEntry {
     throw new WrongFile(`${what}; remove the dot, or add a unit.`, at);
   }
   const type = cells[columns.type] ?? "";
-  const isEscaped = columnName(type).startsWith(ESCAPED);
+  const { name, length } = splitType(columnName(type));
+  const isEscaped = name.startsWith(ESCAPED);
   const textOf = isEscaped ? unescapeCell : unguardCell;
   const key = textOf(cells[columns.key] ?? "");
   const cell = textOf(cells[columns.value] ?? "");
+  if (length !== undefined && length !== cell.length) {
+    throw new WrongFile(
+      `the value has ${cell.length} characters instead of ${length}, so a spreadsheet may have ` +
+        `cut it; delete this row, or change its type to ${name} to import it as it is.`,
+      at,
+    );
+  }
   const expiry = ttl ? { ttl: withTtlUnit(ttl) } : undefined;
-  switch (columnName(type).slice(isEscaped ? ESCAPED.length : 0)) {
+  switch (name.slice(isEscaped ? ESCAPED.length : 0)) {
     case "":
     case "text":
       return { key, value: JSON.stringify(cell), ...expiry, at };

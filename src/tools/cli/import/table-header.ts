@@ -1,5 +1,5 @@
 /** Finds the header of a table, checks the lines above it, and determines each column's meaning. */
-import { ESCAPED } from "../transfer/formats.ts";
+import { ESCAPED, splitType } from "../transfer/formats.ts";
 import {
   type InputFile,
   type InputOptions,
@@ -141,7 +141,8 @@ export async function findColumns(
   const isSelected = selectsColumns(file.options);
   let type = unlessTaken(indexOf("type"));
   // In another program's table, "type" usually means something else.
-  const hasType = (cells: readonly string[]) => TYPES.includes(columnName(cells[type] ?? ""));
+  const hasType = (cells: readonly string[]) =>
+    TYPES.includes(splitType(columnName(cells[type] ?? "")).name);
   if (isSelected && type !== -1 && !(await everyRow(hasType))) type = -1;
   const used = [key, value, type, ttl];
   const unused = names.filter((name, index) => name !== "" && !used.includes(index));

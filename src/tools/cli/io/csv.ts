@@ -10,9 +10,15 @@ import { isConverted } from "./spreadsheet-values.ts";
 /** OWASP's list, plus the full-width characters that some spreadsheets treat the same way. */
 const FORMULA_START = "[=+\\-@\\uff1d\\uff0b\\uff0d\\uff20]";
 const GUARDED_START = new RegExp(`^(?:${FORMULA_START}|[\\t\\r\\n'])`);
-/** A delimiter or line break inside a cell, after which a formula would start. */
-const BEFORE_FORMULA = new RegExp(`[,;|\\t\\n](?=[ "']*${FORMULA_START})`, "g");
-const GUARD_INSIDE = new RegExp(`(?<=[,;|\\t\\n])'(?=[ "']*${FORMULA_START})`, "g");
+/**
+ * A delimiter or line break inside a cell, after which a formula would start. A space counts only
+ * before `=`, because prose is full of dashes.
+ */
+const BEFORE_FORMULA = new RegExp(`[,;|\\t\\n](?=[ "']*${FORMULA_START})| (?=["']*=)`, "g");
+const GUARD_INSIDE = new RegExp(
+  `(?<=[,;|\\t\\n])'(?=[ "']*${FORMULA_START})|(?<= )'(?=["']*=)`,
+  "g",
+);
 /** Spreadsheets drop control characters, and turn a carriage return into a line feed. */
 const CONTROL = /[^\P{Cc}\t\n]/u;
 const NEEDS_CODE = new RegExp(`${CONTROL.source}|^'|\\\\(?=x[\\da-f]{2})`, "gu");

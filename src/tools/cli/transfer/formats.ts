@@ -35,6 +35,18 @@ export function formatOption(...others: string[]): Option {
  */
 export const ESCAPED = "escaped-";
 
+/**
+ * Spreadsheets cut a long cell, Excel at 32,767 characters. So the type of a longer one than this
+ * ends with the value's length, as in `text:70000`, which lets an import notice the loss.
+ */
+const SAFE_CELL_LENGTH = 32_000;
+
+/** Splits a type into its name and the value's length, if it has that. */
+export function splitType(type: string): { name: string; length?: number } {
+  const [, name, length] = /^(.+):(\d+)$/.exec(type) ?? [];
+  return name === undefined ? { name: type } : { name, length: Number(length) };
+}
+
 /** The integers that every spreadsheet saves as it has read them. */
 const SHORT_INTEGER = /^(?:0|-?[1-9]\d{0,8})$/;
 
@@ -117,10 +129,11 @@ function cellsOf(entry: StoredEntry, delimiter: string): readonly [string, strin
   const isInteger = type === "json" && SHORT_INTEGER.test(text);
   // A cell of the type json has no guard, so a negative number such as -1.10 needs the escape.
   const isAtRisk = needsEscape(text, delimiter) || (type === "json" && guardCell(text) !== text);
-  if (needsEscape(key, delimiter) || (isAtRisk && !isInteger)) {
-    return [escapeCell(key), isInteger ? text : escapeCell(text), ESCAPED + type];
-  }
-  return [guardCell(key), isInteger ? text : guardCell(text), type];
+  const isEscaped = needsEscape(key, delimiter) || (isAtRisk && !isInteger);
+  const protect = isEscaped ? escapeCell : guardCell;
+  const cell = isInteger ? text : protect(text);
+  const length = cell.length > SAFE_CELL_LENGTH ? `:${text.length}` : "";
+  return [protect(key), cell, (isEscaped ? ESCAPED : "") + type + length];
 }
 
 /** A string with unusual escapes is exported as JSON to preserve them. */

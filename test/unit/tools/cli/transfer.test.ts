@@ -67,6 +67,18 @@ test.each([
   expect(pieces.filter((piece) => /^[ "]*[=+\-@]/.test(piece))).toEqual([]);
 });
 
+test("no formula starts where a spreadsheet splits at spaces", () => {
+  expect(exported("csv", ["a =6*7 b", 'a "=6*7', "a, =6*7"])).not.toMatch(/ "*=/);
+});
+
+test("a long value is imported whole, and refused if a spreadsheet has cut it", async () => {
+  const entries = [{ key: "page", value: JSON.stringify(`=${"x".repeat(40_000)}`) }];
+  const content = [...writeEntries("csv", entries)].join("");
+  expect(await read("whole.csv", content)).toEqual(entries);
+  const cut = content.replace(/x{40000}/, "x".repeat(32_765));
+  await expect(read("cut.csv", cut)).rejects.toThrow("32766 characters instead of 40001");
+});
+
 test("text that a spreadsheet would convert starts with an apostrophe", () => {
   const rows = exported("tsv", CONVERTED).split("\n").slice(1, -1);
   expect(rows.filter((row) => !/^"?'.*\t"?'/.test(row))).toEqual([]);
