@@ -71,10 +71,8 @@ afterAll(async () => {
 const directory = temporaryDirectories()();
 
 test("a machine does not start without credentials", async () => {
-  const command = [...program, "--env-file", "/dev/null", "-f", "deploy/compose/db1.yml", "config"];
-  await expect(run("env", "-u", "REQUIREPASS", ...command)).rejects.toThrow(
-    "docs/operate/deploy.md",
-  );
+  const command = [...program, "-f", "deploy/compose/db1.yml", "config"];
+  await expect(run("env", "REQUIREPASS=", ...command)).rejects.toThrow("docs/operate/deploy.md");
 });
 
 test(
