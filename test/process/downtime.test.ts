@@ -106,9 +106,10 @@ test.if(FULL_SUITE && hasMovableClock())("a leader's wrong clock expires nothing
   const group = await nodes.group(onDisk);
   await writeAndSwitchOff(group, group[0]);
   const leader = nodes.start({ ...group[0].env, ...clock.env });
-  const status = async () => (await call("GET", `${leader.url}/kv/long`)).status;
+  const status = async () => (await call("GET", `${leader.url}/kv/long?level=local`)).status;
   expect(await waitUntil(status, { what: "a response" })).toBe(503);
   using redis = dial(leader);
+  await redis.ask("READONLY");
   for (const reply of await redis.oneByOne(["GET long", "MGET none long", "EXISTS long"])) {
     expect(reply).toMatch(/^-[A-Z]+ This key may have expired/);
   }

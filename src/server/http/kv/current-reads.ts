@@ -17,7 +17,7 @@ export const LOCAL_IN_QUERY = inQuery(
   "level",
   choice(
     ["local"],
-    "Reads a member's own replica, which may be stale. With FAILOVER_TIMEOUT, the default is a " +
+    "Reads a member's own replica, which may be stale. With automatic failover, the default is a " +
       "current read.",
   ),
 );
