@@ -244,6 +244,6 @@ export class Mirror {
   }
 }
 
-export function* inParts<T>(all: readonly T[], size: number): Generator<T[]> {
+function* inParts<T>(all: readonly T[], size: number): Generator<T[]> {
   for (let at = 0; at < all.length; at += size) yield all.slice(at, at + size);
 }
