@@ -139,6 +139,36 @@ test("the listings of a MULTI show the same state as its reads, beside writes", 
   expect(counts.size).toBeGreaterThan(1);
 });
 
+test("KEYS and DBSIZE find a key that is being renamed once, within a token's prefix", async () => {
+  const { access, tokens } = nodes.credentials;
+  const { leader, follower } = await nodes.pair(access);
+  using writer = dial(leader);
+  await writer.oneByOne([`AUTH ${tokens.admin}`, "SELECT 2", "MSET app/a:moved 1 other:moved 1"]);
+  await addAll(writer, "MSET", namesOf(3_000), (name) => [`app/k:${name}`, "v"]);
+  let isReading = true;
+  async function rename(): Promise<void> {
+    while (isReading) {
+      await writer.pipelined(["RENAME app/a:moved app/z:moved", "RENAME other:moved secret:moved"]);
+      await writer.pipelined(["RENAME app/z:moved app/a:moved", "RENAME secret:moved other:moved"]);
+    }
+  }
+  const renaming = rename();
+  try {
+    for (const node of [leader, follower]) {
+      using reader = dial(node);
+      // DBSIZE waits for the keys. Without READONLY, a follower that lags would ask the leader.
+      await reader.oneByOne([`AUTH ${tokens.app}`, "SELECT 2", "DBSIZE", "READONLY"]);
+      for (let round = 0; round < 8; round++) {
+        expect(await reader.ask("KEYS *:moved")).toStartWith("*1\r\n");
+        expect(await reader.ask("DBSIZE")).toBe(":3001\r\n");
+      }
+    }
+  } finally {
+    isReading = false;
+    await renaming;
+  }
+});
+
 test("a MULTI that would list more than a million keys applies nothing", async () => {
   using wire = dial(await nodes.alone());
   await addAll(wire, "MSET", namesOf(20_000), (name) => [name, "v"]);

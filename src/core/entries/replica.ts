@@ -207,8 +207,8 @@ export class Replica extends ReplicaReads {
   }
 
   /**
-   * Whether a watcher, a save, a backup or a digest is in progress, and must see each key that is
-   * removed.
+   * Whether a watcher, a save, a backup, a digest or KEYS is in progress, and must see each key
+   * that is removed.
    */
   get isBeingRead(): boolean {
     const isListenedTo = this.buffer.isObserved || this.removals.listeners.size > 0;

@@ -6,6 +6,7 @@
 import { KvError, refusal, withOutcome } from "#base/errors.ts";
 import type { Account } from "#base/scheduling/scheduler.ts";
 import { INJECTED_BUG } from "#core/contracts/injected-bug.ts";
+import type { ReadSource } from "#core/contracts/interfaces/proposer.ts";
 import type { KeyService, ListPage } from "#core/contracts/interfaces/service.ts";
 import type { Operation, OperationResult } from "#core/contracts/requests/operations.ts";
 import type { Origin } from "#core/contracts/requests/origin.ts";
@@ -130,10 +131,14 @@ export class Keyspace {
     return results;
   }
 
+  /** Returns the local replica, or undefined if a read of these keys must go to the leader. */
+  sourceHere(keys: readonly string[]): ReadSource | undefined {
+    return ALLOWS.localRead(this.#owner) ? this.service.readSource?.(keys) : undefined;
+  }
+
   /** Like `readHere`, for a command that evaluates a view. */
   viewHere(keys: readonly string[]): View | undefined {
-    if (!ALLOWS.localRead(this.#owner)) return undefined;
-    const source = this.service.readSource?.(keys);
+    const source = this.sourceHere(keys);
     if (source === undefined) return undefined;
     const view = new View(source);
     view.checked.reset(keys);

@@ -3,6 +3,8 @@
 import { compileKeyGlob, prefixOfGlob } from "#base/keyspace/glob.ts";
 import { UNSTOPPABLE } from "#base/scheduling/time-slice.ts";
 import { storedKey } from "#core/entries/keys/databases.ts";
+import { storedPrefix } from "#core/entries/keys/internal-keys.ts";
+import { KeysAtStart } from "#core/entries/keys-at-start.ts";
 import { syntaxError } from "../../resp/errors.ts";
 import type { Args } from "../../resp/parser.ts";
 import {
@@ -131,8 +133,8 @@ async function listKeys(client: Client, range: Range) {
 }
 
 /**
- * Passes the matches among the next `limit` keys to `take`, in order, a page at a time. Returns the
- * key after which to continue.
+ * Passes the matches among the next `limit` keys to `take`, a page at a time. Returns the key after
+ * which to continue.
  */
 async function walk(client: Client, range: Range, take: (page: readonly string[]) => void) {
   const { pattern, type } = range;
@@ -144,6 +146,13 @@ async function walk(client: Client, range: Range, take: (page: readonly string[]
   const prefix = prefixOfGlob(pattern);
   const matches = compileKeyGlob(pattern);
   const step = pattern.length > SHORT_PATTERN ? 1 : PAGE_MAX;
+  async function takeMatches(keys: readonly string[]): Promise<void> {
+    for (let from = 0; from === 0 || from < keys.length; from += step) {
+      take(keys.slice(from, from + step).filter(matches));
+      if (slice.over) await slice.next();
+    }
+  }
+  using atStart = range.limit === ALL.limit ? await keysAtStart(client, prefix) : undefined;
   let { after } = range;
   for (let left = range.limit, pages = 0; ; pages++) {
     // One page is an ordinary read, and a longer walk is background work.
@@ -154,12 +163,19 @@ async function walk(client: Client, range: Range, take: (page: readonly string[]
     const listed = items.map(({ key }) => key);
     after = page.next;
     left -= page.items.length;
-    for (let from = 0; from === 0 || from < listed.length; from += step) {
-      take(listed.slice(from, from + step).filter(matches));
-      if (slice.over) await slice.next();
-    }
-    if (after === null || left <= 0) return after;
+    await takeMatches(atStart?.corrected(listed, after) ?? listed);
+    if (after === null || left <= 0) break;
   }
+  if (atStart !== undefined) await takeMatches(atStart.deleted());
+  return after;
+}
+
+/** Returns undefined if the pages will not come from a local replica with all earlier writes. */
+async function keysAtStart({ keyspace, database, token }: Client, prefix: string) {
+  await keyspace.passBarrier();
+  const source = keyspace.sourceHere([]);
+  const prefixes = [prefix, token?.prefix ?? ""].map((one) => storedPrefix(database, one));
+  return source && new KeysAtStart(source.replica, source.clockMs(), prefixes);
 }
 
 function scanInScript(args: Args, script: InScript): Reply {
