@@ -5,7 +5,9 @@ import { RemoteSubscribers } from "./remote-subscribers.ts";
 import { Reporter, type ReporterParts } from "./reporter.ts";
 import { decodeReport, encodeReport } from "./reports.ts";
 
-interface OtherNodesParts extends ReporterParts, Pick<PublishersParts, "missed"> {
+interface OtherNodesParts
+  extends Omit<ReporterParts, "publishers">,
+    Pick<PublishersParts, "missed"> {
   readonly peers: Peers;
   /** The limit on the memory of the other nodes' subscriptions. */
   readonly bytesMax: number;
@@ -22,7 +24,7 @@ export class OtherNodes {
   constructor(parts: OtherNodesParts) {
     const { peers, clock, missed } = parts;
     this.#parts = parts;
-    this.reporter = new Reporter(parts);
+    this.reporter = new Reporter({ ...parts, publishers: () => this.publishers.recent() });
     this.subscribers = new RemoteSubscribers(parts.bytesMax);
     const gone = (from: string) => this.subscribers.forget(from);
     this.publishers = new Publishers({ nowMs: () => clock.nowMs(), missed, gone });
@@ -36,6 +38,9 @@ export class OtherNodes {
     if (report?.type === "list" && report.instance === peers.instance) this.reporter.listAll();
     if (report?.type !== "status") return;
     this.publishers.reported(from, report);
+    for (const other of report.publishers) {
+      if (other !== peers.instance) this.publishers.witnessed(other);
+    }
     if (report.hasSubscribers && this.#isServing) this.reporter.needed();
     if (!this.subscribers.needsList(from, report)) return;
     peers.broadcast("subscriptions", encodeReport({ type: "list", instance: from }));

@@ -41,6 +41,8 @@ interface Publisher {
 export class Publishers {
   readonly #parts: PublishersParts;
   readonly #publishers = new Map<string, Publisher>();
+  /** The processes whose messages reach other nodes but not this one, and when they last did. */
+  readonly #unheard = new Map<string, { atMs: number; checks: number }>();
 
   constructor(parts: PublishersParts) {
     this.#parts = parts;
@@ -50,10 +52,25 @@ export class Publishers {
     const publisher = this.#publisher(from);
     publisher.silentChecks = 0;
     publisher.closedAtMs = undefined;
+    this.#unheard.delete(from);
   }
 
   received(from: string): void {
     this.#publisher(from).checksSinceMessage = 0;
+  }
+
+  /** The processes whose messages have arrived since the last check. */
+  recent(): string[] {
+    const recent = this.#publishers.entries().filter(([, one]) => one.checksSinceMessage === 0);
+    return recent.map(([from]) => from).toArray();
+  }
+
+  /** Another node has just received messages from this process. */
+  witnessed(from: string): void {
+    // If this node has had some too, the process's own status or silence says what was lost.
+    if ((this.#publishers.get(from)?.checksSinceMessage ?? Infinity) < SILENT_CHECKS_MAX) return;
+    const checks = this.#unheard.get(from)?.checks ?? 0;
+    this.#unheard.set(from, { atMs: this.#parts.nowMs(), checks });
   }
 
   reported(from: string, { activity, missed }: Status): void {
@@ -86,6 +103,11 @@ export class Publishers {
       if (publisher.activity !== undefined) publisher.activity = "idle";
       gone(from);
       missed(publisher.closedAtMs ?? nowMs(), "a node has failed");
+    }
+    for (const [from, unheard] of this.#unheard) {
+      if (++unheard.checks < SILENT_CHECKS_MAX) continue;
+      this.#unheard.delete(from);
+      missed(unheard.atMs, "a node's messages reach only other nodes");
     }
   }
 

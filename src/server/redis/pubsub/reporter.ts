@@ -16,6 +16,8 @@ export interface ReporterParts {
   readonly clock: ProcessClock;
   readonly local: Readonly<Record<Kind, ReadonlyMap<string, ReadonlySet<{ prefix: string }>>>>;
   hasSubscribers(): boolean;
+  /** See `Status.publishers`. */
+  publishers(): readonly string[];
 }
 
 export class Reporter {
@@ -85,7 +87,12 @@ export class Reporter {
   #report(activity: Activity): void {
     const { peers, clock } = this.#parts;
     this.#activity = activity;
-    const status = { activity, hasSubscribers: this.#parts.hasSubscribers(), serial: this.#serial };
+    const status = {
+      activity,
+      hasSubscribers: this.#parts.hasSubscribers(),
+      serial: this.#serial,
+      publishers: this.#parts.publishers(),
+    };
     peers.tellEach("subscriptions", (missedAtMs) => {
       const missed =
         missedAtMs === undefined

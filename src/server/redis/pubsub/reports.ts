@@ -17,6 +17,8 @@ export interface Status {
   readonly hasSubscribers: boolean;
   /** The serial number of the sender's last `Changes`. */
   readonly serial: number;
+  /** The processes whose messages the sender has received since its last check. */
+  readonly publishers: readonly string[];
   /** The newest message that the receiver may have missed. `id` is the same in each repetition. */
   readonly missed: { readonly id: string; readonly ageMs: number } | undefined;
 }
@@ -50,9 +52,9 @@ export type Report = Status | Changes | ListRequest;
 export function encodeReport(report: Report): string[] {
   switch (report.type) {
     case "status": {
-      const { type, activity, hasSubscribers, serial, missed } = report;
+      const { type, activity, hasSubscribers, serial, publishers, missed } = report;
       const loss = missed ? [missed.id, `${missed.ageMs}`] : [];
-      return [type, activity, `${hasSubscribers}`, `${serial}`, ...loss];
+      return [type, activity, `${hasSubscribers}`, `${serial}`, publishers.join(" "), ...loss];
     }
     case "changes": {
       const payload = [report.type, `${report.serial}`, `${report.startsList}`];
@@ -68,7 +70,7 @@ export function encodeReport(report: Report): string[] {
 }
 
 export function decodeReport(payload: readonly string[]): Report | undefined {
-  const [type, first = "", second, serial, id, ageMs] = payload;
+  const [type, first = "", second, serial, publishers, id, ageMs] = payload;
   switch (type) {
     case "status":
       return {
@@ -76,6 +78,7 @@ export function decodeReport(payload: readonly string[]): Report | undefined {
         activity: ACTIVITIES.find((one) => one === first) ?? "publishing",
         hasSubscribers: second === "true",
         serial: Number(serial),
+        publishers: publishers ? publishers.split(" ") : [],
         missed: id === undefined ? undefined : { id, ageMs: Number(ageMs) },
       };
     case "changes": {

@@ -102,6 +102,24 @@ describe("a subscriber is disconnected", () => {
     expect(subscriber).toMatchObject({ messages: 0, isClosed: true });
   });
 
+  test("if a node's messages reach only a third node, even if the sender then dies", async () => {
+    const { world, start, a, b, pass } = await pubsubGroup();
+    const third = start(world.follower(1)).subscribe("news");
+    a.seen.blockedAddress = b.address;
+    await pass(30_000);
+    const subscriber = b.subscribe("news");
+    await pass(30_000);
+    expect(subscriber.isClosed).toBe(false);
+    a.publish("news");
+    await pass(2_000);
+    a.kill();
+    const later = b.subscribe("news");
+    await pass(SILENT_CHECKS_MAX * 1_000);
+    expect(subscriber).toMatchObject({ messages: 0, isClosed: true });
+    expect(third).toMatchObject({ messages: 1, isClosed: false });
+    expect(later.isClosed).toBe(false);
+  });
+
   test("if too many messages have waited for its frozen node", async () => {
     const { world, a, pass, closed } = await listening();
     world.stall(0);

@@ -45,6 +45,7 @@ function startPubsub(world: VirtualWorld, { node }: Member, options: Options) {
   const stopChecks = clock.every(1_000, () => channels.others.check());
   return {
     ...faults,
+    address: node.hello.address,
     peers,
     channels,
     publish: (channel: string, message = "m") => channels.publish(channel, message),
@@ -60,18 +61,24 @@ function startPubsub(world: VirtualWorld, { node }: Member, options: Options) {
 function faultyNetwork(real: Network) {
   const links: Link[] = [];
   const forgotten = new Set<Link>();
-  const seen = { frames: 0, isBlocked: false };
+  const seen = { frames: 0, isBlocked: false, blockedAddress: "" };
   const network: Network = {
     connect(address, events) {
-      const link = real.connect(address, events);
+      let isOpen = true;
+      const closed: typeof events.closed = (...why) => {
+        if (!isOpen) return;
+        isOpen = false;
+        events.closed(...why);
+      };
+      const link = real.connect(address, Object.create(events, { closed: { value: closed } }));
       const [send, close] = [link.send.bind(link), link.close.bind(link)];
-      const isLost = () => seen.isBlocked || forgotten.has(link);
+      const isLost = () => seen.isBlocked || address === seen.blockedAddress || forgotten.has(link);
       links.push(link);
       link.send = (message) => {
         seen.frames += 1;
         return isLost() ? 0 : send(message);
       };
-      link.close = (reason) => (isLost() ? events.closed(reason) : close(reason));
+      link.close = (reason) => (isLost() ? closed(reason) : close(reason));
       return link;
     },
   };
