@@ -12,7 +12,7 @@ deadline=$(($(date +%s) + ${TIMEOUT:-600}))
 pod_fields='{.metadata.name} {.metadata.uid} {.metadata.labels.controller-revision-hash}'
 pod_fields="$pod_fields"' {.status.conditions[?(@.type=="Ready")].status}'
 
-guide="'Add credentials to a running installation' in docs/operate/kubernetes-manifests.md"
+guide="'Add the secret to a running installation' in docs/operate/kubernetes-manifests.md"
 container='.spec.template.spec.containers[0]'
 variables=$(kubectl "$@" get statefulset "$name" -o jsonpath="{$container.env[*].name}")
 password_secret=$(kubectl "$@" get statefulset "$name" -o jsonpath="{$container.env[?(@.name=='REQUIREPASS')].valueFrom.secretKeyRef.name}")

@@ -67,6 +67,7 @@ const TIMERS = {
   "core/replication/node/applicants.ts": 2,
   "core/replication/node/membership-check.ts": 3,
   "core/replication/node/inbound-links.ts": 1,
+  "core/replication/node/quorum-setting.ts": 2,
   "core/storage/etcd/client.ts": 1,
   "core/watching/waiters.ts": 1,
   "core/worker/watching/cluster-snapshot.ts": 1,

@@ -92,7 +92,7 @@ describe.if(HAS_KUBERNETES && has("helm"))("a release", () => {
     await deploy("env.EVICTION=lru");
   });
 
-  test("never returns to a password that it has replaced", async () => {
+  test("keeps its record of replaced Secrets through upgrades and an uninstall", async () => {
     const { kubectl, run, deploy, uninstall } = await inNamespace("password");
     const create = (name: string) => kubectl("create", "secret", "generic", name);
     const plainUpgrade = () => run("upgrade", "--install", "kvnode", CHART, "--set=image.tag=next");

@@ -208,6 +208,19 @@ describe.if(HAS_HELM)("the chart", () => {
     expect(stdout).toContain('replaced-passwords: "kvnode/password/"');
   });
 
+  test("does not return to a recorded password, unless its Secret is created again", async () => {
+    const annotations = { "kvnode/replaced-passwords": "second/password/old-uid" };
+    const installBeside = (uid: string) => {
+      const existing = {
+        "configmaps/kvnode-size": { kind: "ConfigMap", metadata: { annotations } },
+        "secrets/second": { kind: "Secret", metadata: { uid } },
+      };
+      return renderBeside("size", existing, "auth.existingSecret=second");
+    };
+    expect((await installBeside("old-uid")).stderr).toContain("second has been replaced");
+    expect((await installBeside("new-uid")).stdout).toContain("second/password/old-uid");
+  });
+
   test("keeps the password and the peer secret that the cluster already has", async () => {
     const data = { password: btoa("old password"), "peer-secret": btoa("old secret") };
     const { stdout, stderr } = await renderSecret({ secret: data, isRunning: true });

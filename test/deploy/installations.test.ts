@@ -74,7 +74,7 @@ describe.skipIf(!HAS_KUBERNETES || !useReleases([PREVIOUS]))("an installation", 
     await plane.kubectl(["apply", "-f", "-"], released.replace("image: kvnode", "$&:previous"));
     await kubelet.run(["deploy/kubernetes/rollout.sh"]);
     const [addPeerSecret = [], createPassword = [], requirePassword = []] = commandsUnder(
-      "Add credentials to a running installation",
+      "Add the secret to a running installation",
     );
     const refusal = await kubelet.run([DEPLOY[0]!, "deploy/kubernetes/rollout.sh || true"]);
     expect(refusal).toContain("no pod was replaced, because the Secret kvnode-password is missing");

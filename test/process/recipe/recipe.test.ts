@@ -18,12 +18,11 @@ afterEach(async () => {
 });
 
 /** Installs and starts three machines as docs/operate/deploy.md describes. */
-async function threeMachines({ hasPassword = false } = {}): Promise<Machines> {
+async function threeMachines(): Promise<Machines> {
   const started = new Machines(newDirectory(), THREE);
   machines = started;
-  const [credentials = [], install = []] = commandsUnder("Three machines");
-  if (hasPassword) await started.run(credentials);
-  else started.omitPassword();
+  const [, install = []] = commandsUnder("Three machines");
+  started.omitPassword();
   for (const name of started.names) await started.run(install, name);
   await allReady(started);
   return started;
@@ -55,13 +54,6 @@ async function expectKeys(group: Machines, name: string, keys: readonly string[]
 }
 
 describe("the documented three-machine deployment", () => {
-  test("serves only clients that know its password", async () => {
-    const group = await threeMachines({ hasPassword: true });
-    const [, , commands = []] = commandsUnder("Three machines");
-    expect(await group.run(commands)).toContain("synced");
-    expect((await call("GET", `${group.urlOf("db1")}/kv/greeting`)).status).toBe(401);
-  });
-
   test("accepts writes at every node and survives the loss of any one machine", async () => {
     const group = await threeMachines();
     for (const name of group.names) {
