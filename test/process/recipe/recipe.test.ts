@@ -53,6 +53,15 @@ async function expectKeys(group: Machines, name: string, keys: readonly string[]
   }
 }
 
+/** Machines run one line at a time, so this repeats the body of a final `for host in` loop. */
+function unrolled(lines: readonly string[]): string[] {
+  const start = lines.findIndex((line) => line.startsWith("for host in "));
+  const hosts = lines[start]?.match(/db\d/g) ?? [];
+  const body = lines.slice(start + 1, -1).map((line) => line.trim().replace(" || break", ""));
+  const steps = hosts.flatMap((host) => body.map((line) => line.replaceAll("$host", host)));
+  return [...lines.slice(0, start), ...steps];
+}
+
 describe("the documented three-machine deployment", () => {
   test("accepts writes at every node and survives the loss of any one machine", async () => {
     const group = await threeMachines();
@@ -71,7 +80,7 @@ describe("the documented three-machine deployment", () => {
     const group = await threeMachines();
     const [lines = []] = commandsUnder("Rolling upgrade");
     const keys: string[] = [];
-    for (const line of lines) {
+    for (const line of unrolled(lines)) {
       keys.push(`step-${keys.length}`);
       await put(group, "db1", keys.at(-1) ?? "");
       await group.run([line]);
