@@ -68,6 +68,11 @@ test("a new backup or export is private, also if the shell has created its file"
   expect(stdout).toBe("-rw-------\n".repeat(3));
 });
 
+test("a backup that replaces a file takes away the rights of others", async () => {
+  const { stdout } = await run("echo old >a; chmod 664 a; kvnode backup a; ls -l a | cut -c 1-10");
+  expect(stdout).toBe("-rw-rw----\n");
+});
+
 describe("exits with 1 and a one-sentence error for", () => {
   const full = fs.existsSync("/dev/full") ? ["backup -", "export", "get k1", "status"] : [];
   test.each([

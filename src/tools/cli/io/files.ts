@@ -24,10 +24,10 @@ export class DraftFile {
   readonly #signals = stopSignals();
 
   /**
-   * `target` must not be a symbolic link. An existing file keeps its mode and owner; a new one gets
-   * `mode`.
+   * `target` must not be a symbolic link. A new file gets `mode`. An existing one keeps its owner,
+   * and the bits of its mode that are in `keptBits`.
    */
-  constructor(target: string, mode: number) {
+  constructor(target: string, mode: number, keptBits = 0o777) {
     const before = fs.statSync(target, { throwIfNoEntry: false });
     const name = basename(target).slice(0, NAME_UNITS_MAX).toWellFormed();
     this.#target = target;
@@ -42,7 +42,7 @@ export class DraftFile {
       this.#stopListening();
       throw error;
     }
-    if (before !== undefined) copyPermissions(this.fd, before);
+    if (before !== undefined) copyPermissions(this.fd, before, keptBits);
   }
 
   /** Puts the file in place; when this returns, it survives a power cut. */
@@ -81,13 +81,13 @@ export class DraftFile {
 }
 
 /** Copies as much as the user and file system allow. On failure, the file is more restricted. */
-function copyPermissions(fd: number, { uid, gid, mode }: fs.Stats): void {
+function copyPermissions(fd: number, { uid, gid, mode }: fs.Stats, keptBits: number): void {
   const hasGroup =
     succeeds(() => fs.fchownSync(fd, uid, gid)) || succeeds(() => fs.fchownSync(fd, -1, gid));
   // If the group could not be copied, give the new group only the access that both the old group
   // and all other users had.
   const kept = hasGroup ? mode & 0o777 : mode & (0o707 | ((mode & 0o007) << 3));
-  succeeds(() => fs.fchmodSync(fd, kept));
+  succeeds(() => fs.fchmodSync(fd, kept & keptBits));
 }
 
 /** Resolves symbolic links, even if the final file does not exist yet. */

@@ -18,7 +18,8 @@ type Content = Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
 
 /**
  * Resolves when everything is written and synced. A regular file keeps its old content until then.
- * The content is not read before the target is open. A new file gets `mode`.
+ * The content is not read before the target is open. A new file gets `mode`, and a replaced one
+ * gives other users no more rights than that.
  */
 export async function saveAs(file: string, content: Content, mode = 0o600): Promise<void> {
   if (isStandardOutput(file)) onClosedOutput("fail");
@@ -72,7 +73,7 @@ function openTarget(file: string, mode: number): Pick<DraftFile, "fd" | "commit"
     return { fd: STDOUT, commit: () => syncIfPossible(STDOUT), close() {} };
   }
   checkTarget(file);
-  if (isReplaced(file)) return new DraftFile(resolveLinks(file), mode);
+  if (isReplaced(file)) return new DraftFile(resolveLinks(file), mode, mode | 0o770);
   // A regular file behind a descriptor was opened by the shell, perhaps with >>.
   const { O_WRONLY, O_APPEND } = fs.constants;
   const fd = fs.openSync(file, fs.statSync(file).isFile() ? O_WRONLY | O_APPEND : O_WRONLY);
