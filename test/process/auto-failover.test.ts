@@ -68,6 +68,7 @@ describe("a cluster with --auto-failover", () => {
         return sendRaw(Number(port), `${head}\r\n\r\n`);
       };
       expect(await get("a\\b")).toContain("write it as %5C");
+      expect(await get("a%EF%BF%BD")).toContain("invalid UTF-8");
       expect(await get("a/b/c/smb://d/../e")).toContain("slashes as %2F");
       expect(await get("a/b/c/smb://d/e")).toContain('"key":"a/b/c/smb://d/e"');
     }

@@ -39,7 +39,7 @@ export function withPathCheck<Server>(
   const fetch: typeof answer = (request, server) => {
     const { url, params } = request as Request & { params?: PathSegments };
     const start = url.startsWith("/") ? 0 : url.indexOf("/", url.indexOf("://") + 3);
-    const reason = misreadPath(url, start, params);
+    const reason = misreadPath(url, start, params) ?? misreadBytes(url, request.headers);
     return reason === undefined ? answer(request, server) : errorAnswer(invalidRequest(reason));
   };
   return { routes: routesBySegments(fetch), fetch };
