@@ -17,6 +17,8 @@ export interface SeenCluster {
   readonly status: ControllerStatus | undefined;
   /** Why the controller gave no status, although it responded. */
   readonly unavailable?: string | undefined;
+  /** The controller's refusal of the host name under which it was asked. */
+  readonly foreignName?: string | undefined;
   readonly workers: readonly Pick<WorkerView, "id" | "address">[];
   readonly reports: WorkerReports;
 }
@@ -25,7 +27,7 @@ const NO_FIGURES = { epoch: null, lagEntries: null, partitions: null, ...figures
 
 /** Describes the cluster. Without a controller, it goes by what the workers report. */
 export function clusterOverview(seen: SeenCluster): Overview {
-  const { controller, status, unavailable, reports } = seen;
+  const { controller, status, unavailable, foreignName, reports } = seen;
   const workers = seen.workers.toSorted((one, other) =>
     one.id.localeCompare(other.id, "en", { numeric: true }),
   );
@@ -55,7 +57,7 @@ export function clusterOverview(seen: SeenCluster): Overview {
   const down = nodes.filter(({ state }) => state === "down").map((node) => node.name);
   const absent = `Start ${list(down)}, or start a new worker in place of one that is lost.`;
   const { id: name, address } = controller;
-  const state = status ? "up" : unavailable ? "not ready" : "down";
+  const state = status || foreignName ? "up" : unavailable ? "not ready" : "down";
   const standbys = (status?.election?.standbys ?? []).map(({ id, address }): OverviewNode => {
     // Controllers without NODE_ID share a name.
     const own = id === name ? new URL(address).host : id;
@@ -67,7 +69,7 @@ export function clusterOverview(seen: SeenCluster): Overview {
     writeQuorum: status?.cluster?.writeQuorum ?? null,
     headline: status
       ? unlessCut(clusterHeadline(status), workerPairWarnings(status, reports))
-      : withoutController(unavailable, down),
+      : withoutController(seen, down),
     warnings: [
       ...(status ? warningsOf(status, reports) : []),
       ...(status?.refused ?? []).map(({ id, message }) =>
@@ -82,7 +84,14 @@ export function clusterOverview(seen: SeenCluster): Overview {
   };
 }
 
-function withoutController(unavailable: string | undefined, down: readonly string[]): Finding {
+function withoutController(
+  { unavailable, foreignName }: SeenCluster,
+  down: readonly string[],
+): Finding {
+  if (foreignName !== undefined) {
+    const sentence = `It says: ${foreignName}`;
+    return { tone: "warn", title: "The controller withholds its status.", sentence };
+  }
   const until = unavailable === undefined ? "you start the controller" : "a controller leads";
   const sentence =
     down.length === 0

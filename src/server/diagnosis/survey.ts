@@ -11,6 +11,8 @@ export interface Report<Status> {
   readonly isLoading?: boolean;
   /** The error of a controller that responds, but knows no leader or can't use etcd. */
   readonly unavailable?: string | undefined;
+  /** The refusal of a node that does not know the host name under which it was asked. */
+  readonly foreignName?: string | undefined;
 }
 
 /**

@@ -58,7 +58,7 @@ export class Survey {
     },
   ) {
     const { address } = start.controller;
-    const { status, unavailable } =
+    const { status, unavailable, foreignName } =
       start.own ?? (await this.#ask<ControllerStatus>(request, address));
     const last = (wanted: string) =>
       (this.last?.nodes ?? []).flatMap(({ role, name, address }) =>
@@ -72,7 +72,7 @@ export class Survey {
     const controller = status
       ? (status.election?.leader ?? { id: status.node, address })
       : ((start.own ? undefined : last("controller")[0]) ?? start.controller);
-    this.last = clusterOverview({ controller, status, unavailable, workers, reports });
+    this.last = clusterOverview({ controller, status, unavailable, foreignName, workers, reports });
     return this.last;
   }
 
@@ -87,7 +87,8 @@ export class Survey {
         return { status: askedSince(startMs, body) };
       }
       const unavailable = body.error === "controller_unavailable" ? body.message : undefined;
-      return { isLoading: body.loading !== undefined, unavailable };
+      const foreignName = body.error === "foreign_page" ? body.message : undefined;
+      return { isLoading: body.loading !== undefined, unavailable, foreignName };
     } catch {
       return {};
     }

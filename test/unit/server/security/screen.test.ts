@@ -3,7 +3,9 @@ import { describe, expect, test } from "bun:test";
 import { silentLogger as logger } from "#base/logging/log.ts";
 import { systemClock as clock } from "#base/scheduling/system-clock.ts";
 import { readSettings } from "#server/config/read-settings.ts";
+import { createHostCheck } from "#server/http/access/host-names.ts";
 import { createScreen } from "#server/http/access/screen.ts";
+import { Survey } from "#server/http/overview/survey.ts";
 import { AuthFailures } from "#server/security/auth-failures.ts";
 import { PROOF_HEADER } from "#server/security/peer-proof.ts";
 import { PeerSessions } from "#server/security/peer-sessions.ts";
@@ -147,4 +149,16 @@ describe("host names", () => {
   test.each(["a b!", "a.*.example", "me:plum@kv.example"])("can't be %s", (ALLOWED_HOSTS) => {
     expect(() => settingsOf({ ALLOWED_HOSTS })).toThrow("expected host names");
   });
+});
+
+test("a worker's overview says that the controller refuses its host name", async () => {
+  const check = createHostCheck(settingsOf({}).security, () => []);
+  // No foreign name resolves to this machine, so the request gets one on its arrival.
+  const renamed = new Request("http://ctl.example/status", { headers: { host: "ctl.example" } });
+  const fetch = () => check?.(renamed) ?? Response.json({});
+  await using server = Bun.serve({ hostname: "127.0.0.1", port: 0, fetch });
+  const controller = { id: "controller", address: server.url.origin };
+  const { headline, nodes } = await new Survey().cluster(renamed, { controller });
+  expect(headline.sentence).toMatch(/ctl\.example.*ALLOWED_HOSTS/);
+  expect(nodes).toMatchObject([{ role: "controller", state: "up" }]);
 });
