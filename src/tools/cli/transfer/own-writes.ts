@@ -34,6 +34,8 @@ export class OwnWrites implements Disposable {
   readonly #db = new Database(":memory:");
   readonly #select;
   readonly #replace;
+  /** The last lookup, because callers ask several questions about each key. */
+  #last: { db: number; key: string; written: Written | undefined } | undefined;
   /** The Unix time by the target's clock. */
   readonly nowMs: () => number;
 
@@ -46,7 +48,10 @@ export class OwnWrites implements Disposable {
   }
 
   get(db: number, key: string): Written | undefined {
-    return this.#select.get(idOf(db, key)) ?? undefined;
+    if (this.#last?.key !== key || this.#last.db !== db) {
+      this.#last = { db, key, written: this.#select.get(idOf(db, key)) ?? undefined };
+    }
+    return this.#last.written;
   }
 
   /**
@@ -118,6 +123,7 @@ export class OwnWrites implements Disposable {
   }
 
   #store(db: number, key: string, { version, isPresent, expiresAtMs, fieldExpiryMs }: Written) {
+    this.#last = undefined;
     try {
       this.#replace.run(idOf(db, key), version, isPresent, expiresAtMs, fieldExpiryMs);
     } catch (error) {
