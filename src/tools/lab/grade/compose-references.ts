@@ -15,6 +15,8 @@ const DEFAULT_FILE_NAME = /^(docker-)?compose(\.override)?\.ya?ml$/;
 const VARIABLE_FILES = ["env_file", "label_file"];
 /** A path that Compose would expand or download. */
 const NOT_LITERAL = /^~|[$:]/;
+/** Compose would decode a value with such a tag, which this check would take as it is written. */
+const ENCODING_TAG = /^%TAG|(^|[\s[{,:?])!(<|!(?!(str|int|float|bool|null|seq|map|merge)\s))/m;
 
 /** Throws if Compose would read a file outside the submission's folder. */
 export function checkReferences({ folder, composeFolder, file }: Submission): void {
@@ -54,7 +56,9 @@ export function checkReferences({ folder, composeFolder, file }: Submission): vo
 
 function parse(path: string): unknown {
   try {
-    return Bun.YAML.parse(readFileSync(path, "utf8"));
+    const text = readFileSync(path, "utf8");
+    if (ENCODING_TAG.test(text)) throw new Error("it has a YAML tag such as !!binary");
+    return Bun.YAML.parse(text);
   } catch (error) {
     throw untestable(`${showKey(basename(path))} can't be read (${error}). Correct the file.`);
   }
@@ -80,5 +84,9 @@ function pathsIn(value: unknown): string[] {
   if (project_directory !== undefined) {
     throw untestable("An include sets project_directory. Remove that setting.");
   }
-  return [path ?? [], file ?? []].flat().map(String);
+  const paths = [path ?? [], file ?? []].flat().map(String);
+  if (new Set(paths.map(dirname)).size > 1) {
+    throw untestable("An include merges files of several folders. Move them into one.");
+  }
+  return paths;
 }

@@ -110,6 +110,14 @@ test.each<Record<string, string>>([
   expect(() => checkReferences(findSubmission(folderWith(files)))).toThrow("outside the folder");
 });
 
+test.each([
+  ["services: {a: {env_file: !!binary Li4vc2VjcmV0}}", "YAML tag"],
+  ["include: [{path: [part.yaml, a/part.yaml]}]", "several folders"],
+  ["include: [{path: a/part.yaml, project_directory: .}]", "project_directory"],
+])("a path that Compose would resolve in another way is refused: %s", (text, why) => {
+  expect(() => checkReferences(findSubmission(folderWith({ "compose.yaml": text })))).toThrow(why);
+});
+
 test("Compose may read files anywhere in the folder", () => {
   const folder = folderWith({
     "deploy/compose.yaml": "services: {a: {env_file: ../.env, extends: {file: compose.yaml}}}",
