@@ -4,6 +4,7 @@
  */
 
 import type { TlsPolicy } from "#base/endpoints/tls-policy.ts";
+import type { ProtectedMode } from "#base/net/protection.ts";
 import type { EtcdSettings } from "./controller-store.ts";
 import type { Role } from "./row.ts";
 import type { SettingName } from "./table.ts";
@@ -25,12 +26,6 @@ export interface Computed {
   /** Undefined if other machines are served. */
   readonly protectedMode: ProtectedMode | undefined;
 }
-
-/**
- * Whose rule of protected mode applies. Redis's serves only loopback addresses, and admits peers
- * that know the secret. kvnode's serves all of the machine's addresses, and no peer elsewhere.
- */
-export type ProtectedMode = "kvnode" | "redis";
 
 export interface RedisPlace {
   readonly host: string;

@@ -1,38 +1,13 @@
 /** Protected mode, in which a node without credentials serves only its own machine. */
 
-import { isIP } from "node:net";
 import { networkInterfaces } from "node:os";
 import { attempt } from "#base/attempt.ts";
-import { atMost } from "#base/clock.ts";
-import {
-  hostnameOf,
-  isLoopback,
-  isLoopbackHost,
-  withoutMapping,
-} from "#base/endpoints/loopback.ts";
+import { isLoopbackHost, withoutMapping } from "#base/endpoints/loopback.ts";
 import type { Logger } from "#base/logging/log.ts";
-import { headerIn } from "#base/net/http-connection.ts";
-import { lookUp } from "#base/net/lookup.ts";
-import { systemClock } from "#base/scheduling/system-clock.ts";
-import { named } from "#base/text/terms.ts";
-import { configuredPeers } from "../config/read-settings.ts";
-import { SettingError } from "../config/setting.ts";
-import type { ProtectedMode, Settings } from "../config/settings.ts";
-
-/** Marks a refusal for a node that dials, which reads only the head of a response. */
-export const PROTECTED_HEADER = "x-kvnode-protected";
+import { type ProtectedMode, remedies } from "#base/net/protection.ts";
 
 /** How long the list of interfaces is reused, because reading it takes several system calls. */
 const INTERFACES_MS = 1_000;
-/** How long a start waits for the names of peers. Later answers are checked at each dial. */
-const LOOKUPS_MS_MAX = 1_000;
-
-function remedies(): string {
-  return (
-    `set ${named("REQUIREPASS")} or ${named("TOKENS_FILE")} (and ${named("PEER_SECRET")} if it ` +
-    `has peers), or ${named("HOST")}=0.0.0.0 if its network is trusted`
-  );
-}
 
 /** What another machine is told. Redis's own words stay, because clients match them. */
 export function refusalIn(mode: ProtectedMode): string {
@@ -46,14 +21,6 @@ export function refusalIn(mode: ProtectedMode): string {
 export function logDenial(logger: Logger, from: string): void {
   const reason = "In protected mode, this node serves only its own machine.";
   logger.warn("access.denied", { from: withoutMapping(from), reason });
-}
-
-/** Explains the response of a node in protected mode. Undefined for any other response. */
-export function whyDenied(head: string): string | undefined {
-  const mode = headerIn(head, PROTECTED_HEADER);
-  if (mode === undefined) return undefined;
-  const remedy = mode === "redis" ? "set KVNODE_PEER_SECRET, or protected-mode no" : remedies();
-  return `it serves only its own machine (protected mode): on that node, ${remedy}`;
 }
 
 /** Whether a client at this IP address is served. */
@@ -83,27 +50,4 @@ export function whyOutOfReach(peer: string): string {
     `${new URL(peer).host} is on another machine, but this node serves only its own ` +
     `(protected mode): ${remedies()}`
   );
-}
-
-/**
- * Throws SettingError if the node is in protected mode, and its settings name a peer that is known
- * to be on another machine. A name that has no address yet may still turn out to be local.
- */
-export async function refuseRemotePeers(settings: Settings): Promise<void> {
-  if (settings.protectedMode === undefined) return;
-  const members = ("members" in settings && settings.members) || [];
-  const peers = [...new Set([...configuredPeers(settings), ...members])];
-  const remote = new Set<string>();
-  const lookups = peers
-    .filter((peer) => !isLoopback(peer) && peer !== settings.address)
-    .map(async (peer) => {
-      const host = hostnameOf(peer);
-      // A URL has a mapped IPv4 address in hexadecimal, so only the dial can judge it.
-      if (host.startsWith("::ffff:")) return;
-      const ips = isIP(host) === 0 ? await lookUp(host) : [host];
-      if (!ips.some((ip) => isServed("kvnode", ip))) remote.add(peer);
-    });
-  await atMost(systemClock, LOOKUPS_MS_MAX, Promise.allSettled(lookups));
-  const first = peers.find((peer) => remote.has(peer));
-  if (first !== undefined) throw new SettingError(`The peer ${whyOutOfReach(first)}.`);
 }

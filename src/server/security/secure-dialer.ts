@@ -16,12 +16,13 @@ import {
   whyClosed,
 } from "#base/net/dial.ts";
 import { HttpConnection, headerIn, requestTo, signRequests } from "#base/net/http-connection.ts";
+import { whyDenied } from "#base/net/protection.ts";
 import { TRUST_INTERMEDIATES, tlsFailureOf, whyUntrusted } from "#base/net/tls-failure.ts";
 import { named } from "#base/text/terms.ts";
 import { PEER_PATH } from "#core/contracts/interfaces/forward-port.ts";
 import type { TlsMaterial } from "./certificates.ts";
 import { derive, HANDSHAKE_HEADER, isSameProof, mac, PROOF_HEADER } from "./peer-proof.ts";
-import { isServed, whyDenied, whyOutOfReach } from "./protected-mode.ts";
+import { isServed, whyOutOfReach } from "./protected-mode.ts";
 
 export interface SecureDiallerOptions {
   /** Returns the current contents of the TLS files. */

@@ -11,14 +11,16 @@
  * the change is therefore still pending.
  */
 
+import type { Clock } from "#base/clock.ts";
 import { KvError } from "#base/errors.ts";
 import type { Logger } from "#base/logging/log.ts";
 import { kvnodeAtNode, named } from "#base/text/terms.ts";
 import { count } from "#base/text/words.ts";
 import type { StoredQuorumSetting } from "../../contracts/protocol/group-record.ts";
 import { decisionOf, lastingQuorum, QUORUM_KEY } from "../../entries/group/quorum-entry.ts";
+import type { Group } from "../group/group.ts";
 import type { NodeSettings } from "../options.ts";
-import type { Node } from "./node.ts";
+import type { NodeEvents } from "./events.ts";
 
 /** How long after its start a node warns of a pending change. The others may be starting too. */
 const WARN_AFTER_MS = 5_000;
@@ -27,14 +29,23 @@ export function quorumSettingOf(settings: NodeSettings): StoredQuorumSetting {
   return { value: settings.defaultQuorum ? null : settings.writeQuorum };
 }
 
+/** The parts of the node that QuorumSetting uses. */
+interface Host {
+  readonly settings: NodeSettings;
+  readonly clock: Clock;
+  readonly events: NodeEvents;
+  readonly group: Group;
+  readonly stopping: boolean;
+}
+
 export class QuorumSetting {
-  readonly #node: Node;
+  readonly #node: Host;
   readonly #logger: Logger;
   readonly #value: number | null;
   /** Whether the setting has been compared with the group's quorum since the start. */
   #compared = false;
 
-  constructor(node: Node, logger: Logger) {
+  constructor(node: Host, logger: Logger) {
     this.#node = node;
     this.#logger = logger;
     this.#value = quorumSettingOf(node.settings).value;

@@ -7,7 +7,6 @@
 import { hostnameOf } from "#base/endpoints/loopback.ts";
 import { refusal } from "#base/errors.ts";
 import { named } from "#base/text/terms.ts";
-import type { SecuritySettings } from "../../config/settings.ts";
 import { receivedPathOf } from "../request/path.ts";
 import { errorAnswer } from "../response/answers.ts";
 import { ruleOf } from "./rules.ts";
@@ -17,14 +16,16 @@ const LOCAL_NAMES = ["*.localhost", "*.local", "*.internal", "*.svc"];
 const IP_ADDRESS = /^(\[[\da-f:.]+(%[\w.-]+)?\]|\d+(\.\d+){3})$/;
 const SHOWN_MAX = 256;
 
+export interface HostSettings {
+  readonly hasCredentials: boolean;
+  readonly hostNames: readonly string[];
+}
+
 /** Returns the URLs of the node's membership, or undefined while the node is starting. */
 export type Members = () => readonly string[] | undefined;
 
 /** Returns a function that refuses a foreign name, or undefined if any name is served. */
-export function createHostCheck(
-  { hasCredentials, hostNames }: Pick<SecuritySettings, "hasCredentials" | "hostNames">,
-  members: Members,
-) {
+export function createHostCheck({ hasCredentials, hostNames }: HostSettings, members: Members) {
   if (hasCredentials || hostNames.includes("*")) return undefined;
   const patterns = [...LOCAL_NAMES, ...hostNames.map(nameIn)];
   const isConfigured = (name: string) =>

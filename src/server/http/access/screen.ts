@@ -2,21 +2,26 @@
 
 import { refusal } from "#base/errors.ts";
 import type { Logger } from "#base/logging/log.ts";
+import { PROTECTED_HEADER, type ProtectedMode } from "#base/net/protection.ts";
 import { PEER_PATH } from "#core/contracts/interfaces/forward-port.ts";
-import type { CommonSettings } from "../../config/settings.ts";
 import type { Access } from "../../security/access.ts";
 import { PROOF_HEADER } from "../../security/peer-proof.ts";
-import { isServed, logDenial, PROTECTED_HEADER, refusalIn } from "../../security/protected-mode.ts";
+import { isServed, logDenial, refusalIn } from "../../security/protected-mode.ts";
 import type { Connections } from "../connections.ts";
 import { receivedPathOf } from "../request/path.ts";
 import { errorAnswer } from "../response/answers.ts";
-import { createHostCheck, type Members } from "./host-names.ts";
+import { createHostCheck, type HostSettings, type Members } from "./host-names.ts";
 
 /**
  * Returns a refusal, or undefined if the request may continue. `isLocal` says that the request is
  * already known to come from this machine.
  */
 export type Screen = (request: Request, isLocal?: boolean) => Response | undefined;
+
+interface ScreenSettings {
+  readonly protectedMode: ProtectedMode | undefined;
+  readonly security: HostSettings;
+}
 
 interface ScreenParts {
   readonly access: Access | undefined;
@@ -27,7 +32,7 @@ interface ScreenParts {
 
 /** Returns undefined if every machine and every name is served. */
 export function createScreen(
-  { protectedMode: mode, security }: Pick<CommonSettings, "protectedMode" | "security">,
+  { protectedMode: mode, security }: ScreenSettings,
   { access, connections, logger, members }: ScreenParts,
 ): Screen | undefined {
   const checkHost = createHostCheck(security, members);

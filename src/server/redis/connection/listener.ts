@@ -4,12 +4,13 @@ import type { Socket, SocketHandler, TCPSocketListener, UnixSocketListener } fro
 import { poll } from "#base/clock.ts";
 import { Listeners, PortError } from "#base/net/listeners.ts";
 import { FIRST_RESERVED } from "#base/net/open-files.ts";
+import type { ProtectedMode } from "#base/net/protection.ts";
 import { freezeReceiveBuffer } from "#base/net/shared-port.ts";
 import { listenWithMode } from "#base/net/unix-socket.ts";
 import { Owner } from "#base/scheduling/owner.ts";
 import { named } from "#base/text/terms.ts";
 import type { RedisCounts } from "#core/contracts/interfaces/service.ts";
-import type { ProtectedMode, RedisPlace } from "../../config/settings.ts";
+import type { RedisPlace } from "../../config/settings.ts";
 import type { Excerpt, RedisClient } from "../../contracts/activity.ts";
 import type { Certificates, ServerTls } from "../../security/certificates.ts";
 import { isServed, logDenial, refusalIn } from "../../security/protected-mode.ts";

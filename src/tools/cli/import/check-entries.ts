@@ -12,10 +12,11 @@ import { readDuration, readMs } from "#base/text/duration.ts";
 import { readUntil, UNTIL } from "#base/text/until.ts";
 import { checkKey, keyOfBytes } from "#core/contracts/requests/keys.ts";
 import { TTL_MS_MAX, TTL_YEARS_MAX } from "#core/contracts/requests/transaction.ts";
+import { quote } from "../io/quote.ts";
 import { selectedDatabase } from "../nodes/database.ts";
 import { largestMemberOf, valueBytesOf } from "../transfer/operations.ts";
 import type { ByteFile } from "./byte-file.ts";
-import { type FileEntry, quote, WrongFile } from "./input-file.ts";
+import { type FileEntry, WrongFile } from "./input-file.ts";
 import { emptyList, type Scratch } from "./scratch.ts";
 
 /** Roughly the size of an entry as JSON, without its key and its contents. */

@@ -3,6 +3,7 @@
  */
 import { CommandError, UsageError } from "#base/process/exit-code.ts";
 import { printNote } from "../io/output.ts";
+import { quote } from "../io/quote.ts";
 import type { NodeClient } from "../nodes/node-client.ts";
 import { clientOf } from "../options/client-options.ts";
 import {
@@ -12,7 +13,7 @@ import {
   showLibraries,
 } from "../transfer/libraries.ts";
 import { decodeBase64 } from "./check-entries.ts";
-import { type FileLibraries, quote, WrongFile } from "./input-file.ts";
+import { type FileLibraries, WrongFile } from "./input-file.ts";
 import { fieldOf, type JsonRecord } from "./json-record.ts";
 import type { WriterOptions } from "./writer.ts";
 

@@ -3,14 +3,9 @@
 import { isBinaryKey } from "#base/encoding/binary-keys.ts";
 import { valueFromBytes } from "#base/encoding/value-bytes.ts";
 import { keyOfBytes } from "#core/contracts/requests/keys.ts";
+import { showKeyBytes } from "../io/quote.ts";
 import { decodeBase64, keyBytesProblem } from "./check-entries.ts";
-import {
-  type FileEntry,
-  type InputFile,
-  selectsColumns,
-  showKeyBytes,
-  WrongFile,
-} from "./input-file.ts";
+import { type FileEntry, type InputFile, selectsColumns, WrongFile } from "./input-file.ts";
 import { fieldOf, type JsonRecord } from "./json-record.ts";
 
 /** The names of a store's fields. */

@@ -3,6 +3,7 @@ import { CommandError } from "#base/process/exit-code.ts";
 import { list } from "#base/text/words.ts";
 import { nameOfInput } from "../io/input.ts";
 import { count, Progress, printNote } from "../io/output.ts";
+import { quote } from "../io/quote.ts";
 import { type BulkOperation, type BulkWriter, TooLargeError } from "../transfer/bulk-writer.ts";
 import { ttlLeftOf } from "../transfer/expiry.ts";
 import {
@@ -13,7 +14,7 @@ import {
 } from "../transfer/operations.ts";
 import type { CheckedEntries, Largest } from "./check-entries.ts";
 import { importLibraries } from "./file-libraries.ts";
-import { type FileEntry, type InputOptions, quote, WrongFile } from "./input-file.ts";
+import { type FileEntry, type InputOptions, WrongFile } from "./input-file.ts";
 import type { TextInput } from "./open-input.ts";
 import { readFile } from "./read-file.ts";
 import {

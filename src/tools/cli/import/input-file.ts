@@ -1,6 +1,6 @@
 /** What the readers of all formats share: the options, the entries, and what to report. */
-import { isUtf8 } from "node:buffer";
 import { count } from "../io/output.ts";
+import { showKeyBytes } from "../io/quote.ts";
 import type { FileFormat } from "../transfer/formats.ts";
 import type { Contents, StoredEntry } from "../transfer/operations.ts";
 import type { ByteFile } from "./byte-file.ts";
@@ -72,18 +72,6 @@ export class WrongFile extends Error {
   }
 }
 
-export function quote(text: string): string {
-  return JSON.stringify(text.length > 60 ? `${text.slice(0, 60)}…` : text);
-}
-
-export const QUOTED_MAX = 12;
-
-export function quoteAll(texts: readonly string[]): string {
-  return (
-    texts.slice(0, QUOTED_MAX).map(quote).join(", ") + (texts.length > QUOTED_MAX ? ", …" : "")
-  );
-}
-
 const EXAMPLES_MAX = 3;
 
 /** Keys of another store that kvnode cannot hold: their number and a few examples, by reason. */
@@ -109,11 +97,4 @@ export class SkippedKeys {
   counts(): Record<string, number> {
     return Object.fromEntries([...this.#reasons].map(([reason, { total }]) => [reason, total]));
   }
-}
-
-/** A key in quotes; one that is not UTF-8 with `\xff` escapes, as redis-cli shows it. */
-export function showKeyBytes(key: Buffer): string {
-  if (isUtf8(key)) return quote(key.toString());
-  const escaped = (byte: string) => `\\x${byte.charCodeAt(0).toString(16)}`;
-  return quote(key.toString("latin1")).replace(/[\x80-\xff]/g, escaped);
 }

@@ -1,6 +1,7 @@
 /** Reads the fields of JSON objects as text, so that numbers keep all their digits. */
 import { eachMember } from "#base/encoding/json-text.ts";
-import { quote, WrongFile } from "./input-file.ts";
+import { quote } from "../io/quote.ts";
+import { WrongFile } from "./input-file.ts";
 import type { JsonFile, JsonValue } from "./json-file.ts";
 
 /** One object of the input that describes an entry. */

@@ -1,7 +1,7 @@
 /** Explains syntax errors in JSON, for which the parsers give no cause that a person could fix. */
 import { printParseErrorCode, visit } from "jsonc-parser";
 import { attempt } from "#base/attempt.ts";
-import { quote } from "./input-file.ts";
+import { quote } from "../io/quote.ts";
 
 interface SyntaxProblem {
   /** The index in the text. */

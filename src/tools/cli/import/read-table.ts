@@ -2,9 +2,10 @@
 
 import { tryParse } from "#base/encoding/json-text.ts";
 import { unescapeCell, unguardCell } from "../io/csv.ts";
+import { quote } from "../io/quote.ts";
 import { ESCAPED, splitType } from "../transfer/formats.ts";
 import { withTtlUnit } from "./check-entries.ts";
-import { type FileEntry, type InputFile, quote, selectsColumns, WrongFile } from "./input-file.ts";
+import { type FileEntry, type InputFile, selectsColumns, WrongFile } from "./input-file.ts";
 import { type Columns, columnName, findColumns, findHeader, type Header } from "./table-header.ts";
 import { type Dialect, eachRow, type Row } from "./table-rows.ts";
 

@@ -19,20 +19,13 @@ import {
   historyFromJson,
   readHistory,
 } from "#core/entries/collections/stream-history.ts";
+import { QUOTED_MAX, quote, quoteAll } from "../io/quote.ts";
 import { withExpiry } from "../transfer/expiry.ts";
 import type { Contents } from "../transfer/operations.ts";
 import { ttlProblem, withTtlUnit } from "./check-entries.ts";
 import { addLibrary } from "./file-libraries.ts";
 import { foreignEntry, foreignStoreOf } from "./foreign-records.ts";
-import {
-  type FileEntry,
-  type InputFile,
-  QUOTED_MAX,
-  quote,
-  quoteAll,
-  selectsColumns,
-  WrongFile,
-} from "./input-file.ts";
+import { type FileEntry, type InputFile, selectsColumns, WrongFile } from "./input-file.ts";
 import { fieldOf, type JsonRecord } from "./json-record.ts";
 import { emptyList, type List, type Scratch } from "./scratch.ts";
 

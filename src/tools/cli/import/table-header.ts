@@ -1,13 +1,8 @@
 /** Finds the header of a table, checks the lines above it, and determines each column's meaning. */
+
+import { quote, quoteAll } from "../io/quote.ts";
 import { ESCAPED, splitType } from "../transfer/formats.ts";
-import {
-  type InputFile,
-  type InputOptions,
-  quote,
-  quoteAll,
-  selectsColumns,
-  WrongFile,
-} from "./input-file.ts";
+import { type InputFile, type InputOptions, selectsColumns, WrongFile } from "./input-file.ts";
 import { cellsOf } from "./table-rows.ts";
 
 const DELIMITERS = [",", ";", "\t", "|"];

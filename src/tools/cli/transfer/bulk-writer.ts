@@ -22,24 +22,18 @@ import type { CommandRequest, NodeClient } from "../nodes/node-client.ts";
 import { requestAtLeader } from "../nodes/reach.ts";
 import { refusal } from "../nodes/replies.ts";
 import { retry } from "../nodes/retry.ts";
-import type { OwnWrites } from "./own-writes.ts";
+import type { KeyChange, OwnWrites } from "./own-writes.ts";
 
 /** One operation of a batch, as JSON text. */
-export interface BulkOperation {
+export interface BulkOperation extends KeyChange {
   /** By default, the database of --db. */
   readonly db?: number | undefined;
-  readonly key: string;
   /** The operation as a JSON object. Its first field must hold the key, as in `{"put":"k",…}`. */
   readonly text: string;
   /** How many members of a collection the operation writes. */
   readonly members?: number;
   /** Set if the operation must not count as a new key in `written`, like a later chunk. */
   readonly continues?: boolean;
-  /** Unset if the operation replaces the key. */
-  readonly effect?: "deletes" | "extends" | undefined;
-  /** The Unix times at which the key, and the first of the written fields, expire. */
-  readonly expiresAtMs?: number | undefined;
-  readonly fieldExpiryMs?: number | undefined;
   /** Set if the operation has TTLs. Both methods return JSON with the TTLs reduced by `ageMs`. */
   readonly expiring?: {
     text(ageMs: number): string;

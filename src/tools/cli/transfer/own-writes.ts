@@ -9,7 +9,6 @@
 import { Database } from "bun:sqlite";
 import { bytesOfKey } from "#base/encoding/binary-keys.ts";
 import { CommandError } from "#base/process/exit-code.ts";
-import type { BulkOperation } from "./bulk-writer.ts";
 
 /** The clock of a leader may be this far ahead of that of the node that the command has asked. */
 export const DRIFT_MS = 5_000;
@@ -20,6 +19,16 @@ const SCHEMA = `
   PRAGMA temp.cache_size = -32768;
   CREATE TEMP TABLE keys (id INTEGER PRIMARY KEY, version, isPresent, expiresAtMs, fieldExpiryMs);
   BEGIN`;
+
+/** What an operation does to its key. */
+export interface KeyChange {
+  readonly key: string;
+  /** Unset if the operation replaces the key. */
+  readonly effect?: "deletes" | "extends" | undefined;
+  /** The Unix times at which the key, and the first of the written fields, expire. */
+  readonly expiresAtMs?: number | undefined;
+  readonly fieldExpiryMs?: number | undefined;
+}
 
 /** A key as the command has left it. */
 interface Written {
@@ -101,7 +110,7 @@ export class OwnWrites implements Disposable {
   }
 
   /** Records a confirmed operation. `version` is that of its batch, or null if it wrote nothing. */
-  record(db: number, operation: Omit<BulkOperation, "text">, version: string | null): void {
+  record(db: number, operation: KeyChange, version: string | null): void {
     const { key, effect, expiresAtMs = null, fieldExpiryMs = null } = operation;
     const before = effect === undefined && version !== null ? undefined : this.get(db, key);
     if (effect === "deletes") {

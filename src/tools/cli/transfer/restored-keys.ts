@@ -2,8 +2,8 @@
 import { bytesOfKey, exactKey } from "#base/encoding/binary-keys.ts";
 import { CommandError } from "#base/process/exit-code.ts";
 import type { DatabaseList, KeyInfo } from "#core/contracts/api/answers.ts";
-import { showKeyBytes } from "../import/input-file.ts";
 import { count, Progress, printNote } from "../io/output.ts";
+import { showKeyBytes } from "../io/quote.ts";
 import { ignoreFailure } from "../nodes/errors.ts";
 import { listPages, type NodeClient } from "../nodes/node-client.ts";
 import { reachNode } from "../nodes/reach.ts";

@@ -9,7 +9,8 @@ import { Survey } from "#server/http/overview/survey.ts";
 import { AuthFailures } from "#server/security/auth-failures.ts";
 import { PROOF_HEADER } from "#server/security/peer-proof.ts";
 import { PeerSessions } from "#server/security/peer-sessions.ts";
-import { interfaceAddresses, refuseRemotePeers } from "#server/security/protected-mode.ts";
+import { interfaceAddresses } from "#server/security/protected-mode.ts";
+import { refuseRemotePeers } from "#server/serving/remote-peers.ts";
 
 type Texts = Record<string, string>;
 

@@ -5,7 +5,7 @@ import type { Args } from "../../resp/parser.ts";
 import { fail, integer, OK, type Reply, verbatim } from "../../resp/reply.ts";
 import type { Client } from "../../session/client.ts";
 import { actEverywhere } from "../../session/client-list.ts";
-import { checkReadsEverything } from "../table/permissions.ts";
+import { checkReadsEverything } from "../../session/reads-everything.ts";
 import { toCount, toInteger } from "../toolkit/arguments.ts";
 import { atNode, inGroup } from "../toolkit/shapes.ts";
 

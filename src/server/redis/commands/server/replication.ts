@@ -6,7 +6,7 @@ import type { Args } from "../../resp/parser.ts";
 import { fail, OK, type Reply } from "../../resp/reply.ts";
 import type { Client } from "../../session/client.ts";
 import type { RdbScope } from "../../session/rdb-source.ts";
-import { checkReadsEverything } from "../table/permissions.ts";
+import { checkReadsEverything } from "../../session/reads-everything.ts";
 import { toInteger } from "../toolkit/arguments.ts";
 import { atNode, inGroup } from "../toolkit/shapes.ts";
 import { RdbTransfer } from "./rdb-transfer.ts";

@@ -2,8 +2,7 @@
 
 import { compileGlob } from "#base/keyspace/glob.ts";
 import type { Acl, Grant } from "#core/contracts/requests/operations.ts";
-import { beyondPrefix, beyondRole, readsEverything } from "../../../security/scope.ts";
-import type { Token } from "../../../security/tokens.ts";
+import { beyondPrefix, beyondRole } from "../../../security/scope.ts";
 import { includesRole } from "../../../security/tokens-file.ts";
 import { prefixOf } from "../../pubsub/channels.ts";
 import {
@@ -13,7 +12,6 @@ import {
   RefusalWithSentence,
 } from "../../resp/errors.ts";
 import type { Args } from "../../resp/parser.ts";
-import { ReplyError } from "../../resp/reply.ts";
 import type { NamedCommand, NodeCommand } from "../../session/client.ts";
 import { categoriesOf, keyArguments } from "./command.ts";
 
@@ -63,15 +61,6 @@ export function checkCommand(token: Grant, command: NamedCommand): void {
   if (needs === "admin" && token.prefix !== "") {
     throw new RefusalWithSentence(mayNotRun(token.name, nameOf(command)), beyondPrefix(token));
   }
-}
-
-/** Throws unless the token may run a command that shows all keys and values. */
-export function checkReadsEverything(token: Token | undefined, typed: string): void {
-  if (token === undefined || readsEverything(token)) return;
-  throw new ReplyError(
-    `NOPERM ${NO_KEY_ACCESS}. ${typed} shows all keys and values, so the user ${token.name} ` +
-      "needs the rules ~* +@read +select.",
-  );
 }
 
 export function verdictOf(rules: string, command: NamedCommand): Verdict {

@@ -1,17 +1,16 @@
 /** Makes the target's keys equal to those of one Redis primary; see ../DESIGN.md. */
 
 import { hasIds } from "#base/keyspace/collection-types.ts";
-import { list } from "#base/text/words.ts";
 import { keyOfBytes } from "#core/contracts/requests/keys.ts";
 import { DRIFT_MS } from "../../transfer/own-writes.ts";
 import { keyBytesProblem } from "../check-entries.ts";
-import { showKeyBytes } from "../input-file.ts";
 import type { Page, Position } from "../redis/collection-pages.ts";
 import { KeyChangedError } from "../redis/connection.ts";
 import { type Copied, copyKey, type EntrySink } from "../redis/entry-sink.ts";
 import { LongNameError } from "../redis/group-pages.ts";
 import { readKeys, type ScannedCollection, type ScannedKey } from "../redis/scan.ts";
 import type { LagDetector } from "./lag-detector.ts";
+import { bytesOf } from "./names.ts";
 import type { OtherClients } from "./other-clients.ts";
 import type { Source } from "./source.ts";
 import { hasChanged, readGroups, type StreamState } from "./stream-state.ts";
@@ -41,12 +40,6 @@ export interface MirrorParts {
 function timedSince(startMs: number) {
   const tookMs = performance.now() - startMs;
   return { tookMs, dueMs: startMs + PAUSE_FACTOR * tookMs };
-}
-
-export const bytesOf = (name: string) => Buffer.from(name, "latin1");
-
-export function showNames(names: readonly string[]): string {
-  return list(names.map((name) => showKeyBytes(bytesOf(name))));
 }
 
 export class Mirror {

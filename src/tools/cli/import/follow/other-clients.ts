@@ -13,7 +13,7 @@ import { refusal } from "../../nodes/replies.ts";
 import type { Conflict, Guard } from "../../transfer/bulk-writer.ts";
 import type { OwnWrites } from "../../transfer/own-writes.ts";
 import type { ListedKey, Target } from "../target.ts";
-import { showNames } from "./mirror.ts";
+import { showNames } from "./names.ts";
 
 export const ADVICE = "stop it before a rerun with --replace, which discards its writes";
 

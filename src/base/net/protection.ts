@@ -1,0 +1,28 @@
+/** What both ends of a link know about protected mode. */
+
+import { named } from "../text/terms.ts";
+import { headerIn } from "./http-connection.ts";
+
+/**
+ * Whose rule of protected mode applies. Redis's serves only loopback addresses, and admits peers
+ * that know the secret. kvnode's serves all of the machine's addresses, and no peer elsewhere.
+ */
+export type ProtectedMode = "kvnode" | "redis";
+
+/** Marks a refusal for a node that dials, which reads only the head of a response. */
+export const PROTECTED_HEADER = "x-kvnode-protected";
+
+export function remedies(): string {
+  return (
+    `set ${named("REQUIREPASS")} or ${named("TOKENS_FILE")} (and ${named("PEER_SECRET")} if it ` +
+    `has peers), or ${named("HOST")}=0.0.0.0 if its network is trusted`
+  );
+}
+
+/** Explains the response of a node in protected mode. Undefined for any other response. */
+export function whyDenied(head: string): string | undefined {
+  const mode = headerIn(head, PROTECTED_HEADER);
+  if (mode === undefined) return undefined;
+  const remedy = mode === "redis" ? "set KVNODE_PEER_SECRET, or protected-mode no" : remedies();
+  return `it serves only its own machine (protected mode): on that node, ${remedy}`;
+}
