@@ -68,3 +68,9 @@ export function withHttps(text: string): string {
 export function withoutHttps(url: string): string {
   return url.replace(/^https:/i, "http:");
 }
+
+/**
+ * Whose rule of protected mode applies. Redis's serves only loopback addresses, and admits peers
+ * that know the secret. kvnode's serves all of the machine's addresses, and no peer elsewhere.
+ */
+export type ProtectedMode = "kvnode" | "redis";

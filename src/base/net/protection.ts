@@ -3,12 +3,6 @@
 import { named } from "../text/terms.ts";
 import { headerIn } from "./http-connection.ts";
 
-/**
- * Whose rule of protected mode applies. Redis's serves only loopback addresses, and admits peers
- * that know the secret. kvnode's serves all of the machine's addresses, and no peer elsewhere.
- */
-export type ProtectedMode = "kvnode" | "redis";
-
 /** Marks a refusal for a node that dials, which reads only the head of a response. */
 export const PROTECTED_HEADER = "x-kvnode-protected";
 

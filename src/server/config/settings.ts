@@ -3,8 +3,8 @@
  * that are declared here are computed from several settings, or are never undefined in that role.
  */
 
+import type { ProtectedMode } from "#base/endpoints/loopback.ts";
 import type { TlsPolicy } from "#base/endpoints/tls-policy.ts";
-import type { ProtectedMode } from "#base/net/protection.ts";
 import type { EtcdSettings } from "./controller-store.ts";
 import type { Role } from "./row.ts";
 import type { SettingName } from "./table.ts";

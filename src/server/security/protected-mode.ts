@@ -2,9 +2,9 @@
 
 import { networkInterfaces } from "node:os";
 import { attempt } from "#base/attempt.ts";
-import { isLoopbackHost, withoutMapping } from "#base/endpoints/loopback.ts";
+import { isLoopbackHost, type ProtectedMode, withoutMapping } from "#base/endpoints/loopback.ts";
 import type { Logger } from "#base/logging/log.ts";
-import { type ProtectedMode, remedies } from "#base/net/protection.ts";
+import { remedies } from "#base/net/protection.ts";
 
 /** How long the list of interfaces is reused, because reading it takes several system calls. */
 const INTERFACES_MS = 1_000;

@@ -1,8 +1,9 @@
 /** What a node without credentials refuses: other machines, and foreign host names. */
 
+import type { ProtectedMode } from "#base/endpoints/loopback.ts";
 import { refusal } from "#base/errors.ts";
 import type { Logger } from "#base/logging/log.ts";
-import { PROTECTED_HEADER, type ProtectedMode } from "#base/net/protection.ts";
+import { PROTECTED_HEADER } from "#base/net/protection.ts";
 import { PEER_PATH } from "#core/contracts/interfaces/forward-port.ts";
 import type { Access } from "../../security/access.ts";
 import { PROOF_HEADER } from "../../security/peer-proof.ts";

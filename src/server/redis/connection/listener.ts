@@ -2,9 +2,9 @@
 
 import type { Socket, SocketHandler, TCPSocketListener, UnixSocketListener } from "bun";
 import { poll } from "#base/clock.ts";
+import type { ProtectedMode } from "#base/endpoints/loopback.ts";
 import { Listeners, PortError } from "#base/net/listeners.ts";
 import { FIRST_RESERVED } from "#base/net/open-files.ts";
-import type { ProtectedMode } from "#base/net/protection.ts";
 import { freezeReceiveBuffer } from "#base/net/shared-port.ts";
 import { listenWithMode } from "#base/net/unix-socket.ts";
 import { Owner } from "#base/scheduling/owner.ts";
