@@ -140,13 +140,18 @@ test("a key or field expires at its Unix time, after a backup or any export", as
 });
 
 describe("another client's write during a restore", () => {
-  /** Restores a list of two chunks and a string, and writes before the batch that has `text`. */
+  /** Restores a list of two chunks and two strings, and writes before the batch that has `text`. */
   async function restoreBeside(text: string, write: object) {
     const file = join(newDirectory(), "backup");
     const [source, { leader }] = await Promise.all([newGroup(), newGroup()]);
     const members = Array.from({ length: 1_500 }, () => ({ value: "job" }));
     const jobs = { load: "jobs", type: "list", members, ttl: "1h" };
-    for (const one of [jobs, jobs, { put: "stock", value: 10 }]) {
+    for (const one of [
+      jobs,
+      jobs,
+      { put: "stock", value: 10 },
+      { put: "timed", value: 1, ttl: "1h" },
+    ]) {
       await call("POST", `${source.leader.url}/batch`, { do: [one] });
     }
     await runKvnode(["backup", file, "--node", source.leader.url]);
@@ -185,9 +190,14 @@ describe("another client's write during a restore", () => {
     expect(await get("stock")).toMatchObject({ value: 9 });
   });
 
-  test("is reported if it only gives a key a TTL", async () => {
-    const { finished } = await restoreBeside("/databases", { renew: "stock", ttl: "1h" });
-    expect([finished.code, finished.stderr]).toEqual([0, expect.stringContaining('as "stock"')]);
+  test.each([
+    ["stock", "1h"],
+    ["timed", "2h"],
+    ["timed", "30m"],
+  ])("is reported if it only gives the key %s a TTL of %s", async (key, ttl) => {
+    const { code, stderr } = (await restoreBeside("/databases", { renew: key, ttl })).finished;
+    const note = `1 key during the restore, such as "${key}"`;
+    expect([code, stderr]).toEqual([0, expect.stringContaining(note)]);
   });
 });
 

@@ -103,6 +103,19 @@ describe.if(hasReference())("another client", () => {
     expect(await to.client.get("key:7")).toBe(written);
   });
 
+  test("renews a TTL, beside one that is beyond kvnode's limit", async () => {
+    const [from, to] = await Promise.all([redis(), kvnode()]);
+    await from.client
+      .multi()
+      .setex("session", 600, 1)
+      .setex("forever", 10 ** 12, 1)
+      .exec();
+    const running = await follow(from, to, "--json");
+    await to.client.expire("session", 3_600);
+    await expectFailure(running, 'Another client has changed "session" in kvnode');
+    expect(await to.client.ttl("session")).toBeGreaterThan(600);
+  });
+
   test("writes a key just before the import does", async () => {
     const [from, to] = await Promise.all([redis(), kvnode()]);
     await from.client.set("stock", 10);

@@ -5,7 +5,7 @@ import { CommandError, EXIT } from "#base/process/exit-code.ts";
 import { kvnodeAtNode } from "#base/text/terms.ts";
 import type { DatabaseList } from "#core/contracts/api/answers.ts";
 import type { StatusAnswer, WorkerStatus } from "#core/contracts/api/status.ts";
-import { pathWith } from "../../client/keys.ts";
+import { pathOfKey, pathWith } from "../../client/keys.ts";
 import { NodeOrder } from "../../client/rounds.ts";
 import { selectedDatabase } from "../nodes/database.ts";
 import { DeniedError, ForbiddenError, ignoreFailure } from "../nodes/errors.ts";
@@ -72,6 +72,17 @@ export class Target {
       if (items.length > 0) yield items;
       after = next;
     }
+  }
+
+  /** Returns undefined if the selected database lacks the key. */
+  find(key: string): Promise<ListedKey | undefined> {
+    const path = pathOfKey(Buffer.from(bytesOfKey(key), "latin1"));
+    return this.atLeader(async (node) => {
+      const reply = await node.request({ path });
+      if (reply.status === 404) return undefined;
+      if (!reply.ok) throw refusal(reply);
+      return JSON.parse(reply.text) as ListedKey;
+    });
   }
 
   /** Like `pages`, for the keys' names, as byte strings. */

@@ -9,6 +9,8 @@
 import { Database } from "bun:sqlite";
 import { bytesOfKey } from "#base/encoding/binary-keys.ts";
 import { CommandError } from "#base/process/exit-code.ts";
+import { readMs } from "#base/text/duration.ts";
+import { TTL_MS_MAX } from "#core/contracts/requests/transaction.ts";
 
 /** The clock of a leader may be this far ahead of that of the node that the command has asked. */
 export const DRIFT_MS = 5_000;
@@ -28,6 +30,14 @@ export interface KeyChange {
   /** The Unix times at which the key, and the first of the written fields, expire. */
   readonly expiresAtMs?: number | undefined;
   readonly fieldExpiryMs?: number | undefined;
+}
+
+/** A key as the target has shown it, at some time between `fromMs` and `toMs` on its clock. */
+export interface Sighting {
+  readonly version: string;
+  readonly ttl?: string | undefined;
+  readonly fromMs: number;
+  readonly toMs: number;
 }
 
 /** A key as the command has left it. */
@@ -82,11 +92,18 @@ export class OwnWrites implements Disposable {
     return !(written.isPresent && this.#isDue(written.fieldExpiryMs));
   }
 
-  /** Whether another client has added or removed the key's TTL, which keeps its version. */
-  hasOtherTtl(db: number, key: string, found: { version: string; ttl?: string | undefined }) {
+  /** Whether another client has set or removed the key's TTL, which keeps its version. */
+  hasOtherTtl(db: number, key: string, { version, ttl, fromMs, toMs }: Sighting): boolean {
     const written = this.get(db, key);
-    if (!written?.isPresent || found.version !== written.version) return false;
-    return (found.ttl === undefined) !== (written.expiresAtMs === null);
+    if (!written?.isPresent || version !== written.version) return false;
+    const { expiresAtMs } = written;
+    const ttlMs = readMs(ttl);
+    if (ttlMs === undefined || expiresAtMs === null) {
+      return (ttlMs === undefined) !== (expiresAtMs === null);
+    }
+    // A node has shortened such a TTL to its limit.
+    if (Math.min(ttlMs, expiresAtMs - toMs) > TTL_MS_MAX / 2) return false;
+    return expiresAtMs < fromMs + ttlMs - DRIFT_MS || expiresAtMs > toMs + ttlMs + DRIFT_MS;
   }
 
   /** Whether the key's absence can be due to its expiry, or to that of its fields. */

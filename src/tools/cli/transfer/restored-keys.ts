@@ -43,16 +43,20 @@ export async function reportOtherWrites(
   const progress = new Progress();
   let [read, written, intact] = [0, 0, 0];
   let example = "";
+  let fromMs = own.nowMs();
   for (const { db } of (await node.get<DatabaseList>("/databases")).databases) {
     for await (const page of listPages(node, { limit: 1_000, values: false }, db)) {
       const items = page.body.items as KeyInfo[];
+      const toMs = own.nowMs();
       for (const item of items) {
         const key = exactKey(item.key, item.keyBase64);
         if (own.isLasting(db, key)) intact += 1;
-        if (!own.isForeign(db, key, item.version) && !own.hasOtherTtl(db, key, item)) continue;
+        const seen = { version: item.version, ttl: item.ttl, fromMs, toMs };
+        if (!own.isForeign(db, key, item.version) && !own.hasOtherTtl(db, key, seen)) continue;
         written += 1;
         example ||= show(db, key);
       }
+      fromMs = toMs;
       read += items.length;
       progress.showText(`Verified ${count(read, "key")} so far.`);
     }

@@ -11,7 +11,7 @@ import { selectedDatabase } from "../../nodes/database.ts";
 import type { NodeClient } from "../../nodes/node-client.ts";
 import { refusal } from "../../nodes/replies.ts";
 import type { Conflict, Guard } from "../../transfer/bulk-writer.ts";
-import type { OwnWrites } from "../../transfer/own-writes.ts";
+import type { OwnWrites, Sighting } from "../../transfer/own-writes.ts";
 import type { ListedKey, Target } from "../target.ts";
 import { showNames } from "./names.ts";
 
@@ -20,10 +20,8 @@ export const ADVICE = "stop it before a rerun with --replace, which discards its
 /** How many names of added keys are kept for a message. */
 const EXAMPLES_MAX = 3;
 
-interface Change {
-  readonly version: string;
+interface Change extends Sighting {
   readonly isDelete: boolean;
-  readonly ttl: string | undefined;
 }
 
 export class OtherClients implements Guard, Disposable {
@@ -88,8 +86,13 @@ export class OtherClients implements Guard, Disposable {
   async check(): Promise<void> {
     if (this.#connection === undefined) await this.#catchUp();
     const changed: string[] = [];
-    for (const [key, change] of this.#changes) if (this.#isChanged(key, change)) changed.push(key);
+    const changes = [...this.#changes];
     this.#changes.clear();
+    for (const [key, change] of changes) {
+      const isRetimed = !change.isDelete && this.own.hasOtherTtl(this.#db, key, change);
+      if (isRetimed ? await this.#hasOtherTtl(key) : this.#isChanged(key, change))
+        changed.push(key);
+    }
     if (changed.length === 0) return;
     // A restart has its own advice.
     await this.#target.check();
@@ -107,12 +110,17 @@ export class OtherClients implements Guard, Disposable {
     this.#connection?.abort();
   }
 
-  #isChanged(key: string, change: Change): boolean {
+  /** Reads the key again, because an event that arrives late also seems to have a longer TTL. */
+  async #hasOtherTtl(key: string): Promise<boolean> {
+    const fromMs = this.own.nowMs();
+    const found = await this.#target.find(key);
+    const toMs = this.own.nowMs();
+    return found !== undefined && this.own.hasOtherTtl(this.#db, key, { ...found, fromMs, toMs });
+  }
+
+  #isChanged(key: string, { version, isDelete }: Change): boolean {
     const { own } = this;
-    const { version, isDelete } = change;
-    if (!own.isForeign(this.#db, key, version)) {
-      return !isDelete && own.hasOtherTtl(this.#db, key, change);
-    }
+    if (!own.isForeign(this.#db, key, version)) return false;
     if (isDelete) this.mayHaveRemoved ||= own.isLasting(this.#db, key);
     else if (this.isCopied(key)) return true;
     else if (this.added.size < EXAMPLES_MAX) this.added.add(bytesOfKey(key));
@@ -155,9 +163,10 @@ export class OtherClients implements Guard, Disposable {
     if (event === "reset") this.mayHaveRemoved = true;
     if (event === "put" || event === "delete" || event === "batch") {
       const parsed = JSON.parse(data) as ListedKey & { changes: ListedKey[] };
+      const nowMs = this.own.nowMs();
       for (const it of event === "batch" ? parsed.changes : [parsed]) {
         const isDelete = !("value" in it || "base64" in it || "type" in it);
-        const change = { version: it.version, isDelete, ttl: it.ttl };
+        const change = { version: it.version, isDelete, ttl: it.ttl, fromMs: nowMs, toMs: nowMs };
         this.#changes.set(exactKey(it.key, it.keyBase64), change);
       }
     }
