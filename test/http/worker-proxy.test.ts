@@ -93,6 +93,10 @@ describe("a proxied request", () => {
     }
   });
 
+  test("may be for the function libraries, which kvnode check compares", async () => {
+    expect((await call("GET", `${via}/gone/functions`)).body.error).toBe("worker_unreachable");
+  });
+
   test("must be for a client endpoint", async () => {
     for (const path of ["admin/promote", "swagger", "peer", "via/w1/kv/a"]) {
       const answer = await call("GET", `${via}/w1/${path}`);

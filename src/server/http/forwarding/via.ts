@@ -37,6 +37,7 @@ const PROXIED_ROUTES = new Set([
   "clients",
   "events",
   "databases",
+  "functions",
 ]);
 
 /** Paths that get the long timeout, because they scan data, stream or change the members. */
