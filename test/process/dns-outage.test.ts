@@ -53,13 +53,16 @@ test("a group fails over and forwards while its name server is silent", async ()
   );
   await nodes.ready(...all);
   const [leader, one, other] = all as [GroupNode, GroupNode, GroupNode];
-  const name = nameOf("db2");
+  // This name stays in use. The election may move the followers to the names that they advertise.
+  const name = nameOf("own-db0");
   for (const node of [one, other]) {
     await node.until(() => ["db1", "db2"].every((id) => names.hasAnswered(node, nameOf(id))));
   }
 
   names.fail("silent");
-  await one.until(() => namesIn(one, "dns.failed").includes(name));
+  for (const each of [name, nameOf("db2")]) {
+    await one.until(() => namesIn(one, "dns.failed").includes(each));
+  }
   await leader.stop("SIGKILL");
   for (const node of [one, other]) await untilWritten(nodes, node, "after");
 
