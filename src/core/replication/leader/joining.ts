@@ -134,7 +134,7 @@ export class Joining {
   disconnect(index: number): void {
     const { leader, sender, links } = this.#parts;
     this.#learners.delete(index);
-    this.#level.left(index);
+    this.#level.dropped(index);
     this.#parts.pages.bulk.end(index);
     this.admission.peerDown(index);
     sender.connectionLost(index);

@@ -7,12 +7,19 @@
 import { minOf } from "#base/structures/arrays.ts";
 import type { LeaderParts } from "./leadership.ts";
 
+/**
+ * How long the level stays after a removal. A removed node that has missed the last entry asks the
+ * members about itself, and they refuse it once their level exceeds that of its release.
+ */
+const AFTER_REMOVAL_MS = 10_000;
+
 export class LevelCheck {
   /** The level that all joined followers have been sent, and that entries may therefore use. */
   sent: number;
   readonly #parts: LeaderParts;
   /** By index, the level that each joined follower has, or has been sent. */
   readonly #joined = new Map<number, number>();
+  #staysUntilMs = Number.NEGATIVE_INFINITY;
 
   constructor(parts: LeaderParts) {
     this.#parts = parts;
@@ -32,10 +39,16 @@ export class LevelCheck {
     this.#joined.delete(index);
   }
 
+  /** Like `left`, for a link that is closed for good. */
+  dropped(index: number): void {
+    this.left(index);
+    this.#staysUntilMs = this.#parts.clock.nowMs() + AFTER_REMOVAL_MS;
+  }
+
   check(): void {
     const { group, links, leadership } = this.#parts;
     const { level } = links.builds;
-    if (leadership.copies.size === 0 && level.known < level.max) {
+    if (leadership.copies.size === 0 && level.known < level.max && !this.#awaitsRemoved()) {
       level.raise(Math.max(level.current, minOf([...this.#supported(), level.max])));
     }
     const featureLevel = level.current;
@@ -45,6 +58,15 @@ export class LevelCheck {
       links.peers[index]?.send({ type: "level", group, epoch: leadership.epoch, featureLevel });
     }
     this.sent = featureLevel;
+  }
+
+  /** Whether a removed node may not have heard of its removal yet. */
+  #awaitsRemoved(): boolean {
+    const { links, leader, host, clock } = this.#parts;
+    const isLeaving = ({ slot }: { slot: number }, index: number) =>
+      leader.followers[index]?.removed === false &&
+      !host.roster.members.some((member) => member.slot === slot);
+    return clock.nowMs() < this.#staysUntilMs || links.peers.some(isLeaving);
   }
 
   /** The highest level of each other member, including learners, or 0 if it has not joined. */

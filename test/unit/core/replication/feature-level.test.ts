@@ -4,6 +4,7 @@ import { describe, expect, test } from "bun:test";
 import { type Logger, silentLogger } from "#base/logging/log.ts";
 import { levelChange } from "#core/contracts/interfaces/storage.ts";
 import { FEATURE_LEVEL_MAX, FEATURE_LEVEL_MIN } from "#core/contracts/protocol/protocol.ts";
+import { MembershipCheck } from "#core/replication/node/membership-check.ts";
 import { type KeptStorages, keptStorages } from "../../../support/in-process/kept-storages.ts";
 import {
   Member,
@@ -404,6 +405,20 @@ describe("a rolling upgrade from the previous release", () => {
     await group.clock.advance(5_000);
     await group.outcome(group.leader.service.members!.remove("follower2"));
     await group.untilHolds(() => members[1].node.featureLevel === NEXT);
+  });
+
+  test("waits until a removed member that has missed its removal has heard of it", async () => {
+    const { group, members } = await startedGroup();
+    for (const member of members.slice(0, 2)) restart(member, NEXT);
+    await group.clock.advance(5_000);
+    members[2].stop();
+    await group.outcome(group.leader.service.members!.remove("follower2"));
+    await group.clock.advance(2_000);
+    restart(members[2], NOW);
+    const { node } = members[2];
+    new MembershipCheck({ ...group, node, clock: node.clock, logger: silentLogger }).start();
+    await group.clock.advance(15_000);
+    expect([node.group.roster.removed, members[1].node.featureLevel]).toEqual([true, NEXT]);
   });
 
   test.each(["controller", "w3"])("waits in a partitioned cluster for %s", async (last) => {
