@@ -44,7 +44,7 @@ function declareTypes(folder: string): void {
   const types = join(folder, "types");
   const flags = ["--noEmit", "false", "--declaration", "--emitDeclarationOnly", "--rootDir", "src"];
   const compiler = Bun.spawnSync([
-    ...[process.execPath, "node_modules/typescript/bin/tsc", "-p", "src/tools/client"],
+    ...[process.execPath, "node_modules/@typescript/native/bin/tsc", "-p", "src/tools/client"],
     ...[...flags, "--outDir", types],
   ]);
   if (!compiler.success)

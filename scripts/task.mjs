@@ -100,7 +100,7 @@ async function test(name, args) {
   if (name === "long") return printTotals([await runTests({ name, files, env })]);
   if (!hasChecks) return printTotals([await runInParallel({ name, files, env })]);
   const audit = runAudit();
-  const checks = runChecks({ yields: true, includesSlow: name === "all" });
+  const checks = runChecks({ yields: true });
   const tests = await runInParallel({ name, files, env });
   return printTotals([audit, await checks, tests]);
 }

@@ -51,7 +51,7 @@ jobs:
     runs-on: ubuntu-latest
     # The privileges are for the tests that mount disks and create namespaces.
     container:
-      image: node:20-bookworm
+      image: node:26-bookworm
       options: --init --privileged --shm-size 2g
     timeout-minutes: ${{ matrix.run.minutes }}
     steps:
@@ -96,7 +96,7 @@ jobs:
       - uses: actions/checkout@v7
       - uses: actions/setup-node@v7
         with:
-          node-version: 20
+          node-version: 26
       - run: npm test
       - run: node scripts/try-executable.mjs dist/kvnode
       - uses: actions/upload-artifact@v7
@@ -113,7 +113,7 @@ jobs:
       - uses: actions/checkout@v7
       - uses: actions/setup-node@v7
         with:
-          node-version: 20
+          node-version: 26
       - uses: actions/download-artifact@v7
         if: inputs.artifact
         with:
@@ -144,7 +144,7 @@ jobs:
       - uses: actions/checkout@v7
       - uses: actions/setup-node@v7
         with:
-          node-version: 20
+          node-version: 26
       # Each night starts at a new seed. A failure prints the command that replays it.
       - run: |
           if [ "$TEST_SEED" = random ]; then TEST_SEED=$((GITHUB_RUN_ID % 10**9 + 1)); fi
@@ -158,6 +158,6 @@ jobs:
       - uses: actions/checkout@v7
       - uses: actions/setup-node@v7
         with:
-          node-version: 20
+          node-version: 26
       - run: sudo apt-get update -qq && sudo apt-get install -y -qq --no-install-recommends spin gcc
       - run: npm run model

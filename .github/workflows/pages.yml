@@ -19,7 +19,7 @@ jobs:
       - uses: actions/checkout@v7
       - uses: actions/setup-node@v7
         with:
-          node-version: 20
+          node-version: 26
       - run: npm run playground
       - run: install -D -m 644 dist/playground.html dist/site/index.html
       - uses: actions/upload-pages-artifact@v5

@@ -25,7 +25,7 @@ jobs:
       - uses: actions/checkout@v7
       - uses: actions/setup-node@v7
         with:
-          node-version: 20
+          node-version: 26
       - run: scripts/release linux-x64
       - run: node scripts/try-executable.mjs dist/release/kvnode-linux-x64
       - uses: actions/upload-artifact@v7
@@ -66,7 +66,7 @@ jobs:
       - uses: actions/checkout@v7
       - uses: actions/setup-node@v7
         with:
-          node-version: 20
+          node-version: 26
       - run: scripts/release ${{ matrix.platform }}
       - uses: actions/upload-artifact@v7
         with:
@@ -98,7 +98,7 @@ jobs:
           sparse-checkout: scripts
       - uses: actions/setup-node@v7
         with:
-          node-version: 20
+          node-version: 26
       - uses: actions/download-artifact@v7
         with:
           name: untried-${{ matrix.platform }}
@@ -108,7 +108,7 @@ jobs:
         run: node scripts/try-executable.mjs dist/release/*
       - if: endsWith(matrix.platform, '-musl')
         run: >-
-          docker run --rm --volume "$PWD:/kvnode" --workdir /kvnode node:20-alpine
+          docker run --rm --volume "$PWD:/kvnode" --workdir /kvnode node:26-alpine
           node scripts/try-executable.mjs dist/release/*
       - uses: actions/upload-artifact@v7
         with:

@@ -10,9 +10,7 @@ import type { LoadWatch } from "./run-load.ts";
 export type ToDriver = { readonly spec: LoadSpec } | "stop";
 
 export type FromDriver =
-  | { readonly completed: number }
-  | { readonly result: LoadResult }
-  | { readonly error: string };
+  { readonly completed: number } | { readonly result: LoadResult } | { readonly error: string };
 
 const SCRIPT = join(import.meta.dir, "load-process-main.ts");
 

@@ -25,8 +25,7 @@ type Needs<Options> = Options extends unknown
 
 /** The consumers of settings in every role. The strings are read by name in src/server/serving. */
 type InProcess =
-  | Needs<LoggerOptions | ListenOptions<unknown> | AppOptions<unknown, unknown>>
-  | "dataDirectory";
+  Needs<LoggerOptions | ListenOptions<unknown> | AppOptions<unknown, unknown>> | "dataDirectory";
 
 type InReplica =
   | Needs<RedisListenerOptions | ScriptsParts | NotifierParts | DiscoveryOptions>

@@ -159,7 +159,7 @@ test.if(FULL_SUITE)("the built client's types catch mistakes in a strict program
   const strict = ["--strict", "--noEmit", "--target", "es2022", "--lib", "es2022,dom"];
   const { stdout } = Bun.spawnSync(
     [
-      ...[process.execPath, join(ROOT, "node_modules/typescript/bin/tsc")],
+      ...[process.execPath, join(ROOT, "node_modules/@typescript/native/bin/tsc")],
       ...[...strict, "--module", "nodenext", "program.mts"],
     ],
     { cwd: folder },
@@ -181,7 +181,7 @@ test.if(FULL_SUITE).each([
     export const kv: Client = connect("a", { timeout: "30s" });`;
   for (const file of files) writeFileSync(join(folder, file), program);
   const flags = `--strict --noEmit --skipDefaultLibCheck --target es2020 --module ${module}`;
-  const compiler = join(ROOT, "node_modules/typescript/bin/tsc");
+  const compiler = join(ROOT, "node_modules/@typescript/native/bin/tsc");
   const child = Bun.spawn([process.execPath, compiler, ...flags.split(" "), ...files], {
     cwd: folder,
   });

@@ -4,7 +4,7 @@
  * everything that one link delivers, in any order.
  */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { GroupIdentity } from "#core/contracts/protocol/group-record.ts";
 import type { PeerMessage } from "#core/contracts/protocol/messages.ts";
 import { QUORUM_KEY } from "#core/entries/group/quorum-entry.ts";

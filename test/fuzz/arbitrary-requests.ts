@@ -6,7 +6,7 @@
  * identifies the request's effects later.
  */
 import { gzipSync } from "node:zlib";
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 /** The placeholder for a request's marker. */
 export const MARK_HERE = "~mark~";

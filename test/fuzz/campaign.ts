@@ -1,5 +1,6 @@
 /** One kind of fuzzing: what it sends, what it checks, and what it counts. */
-import fc from "fast-check";
+import * as fc from "fast-check";
+import { runProperty } from "../support/runner/for-all.ts";
 import type { Arena } from "./arena.ts";
 
 /** A property of a running arena. */
@@ -88,7 +89,11 @@ export async function runCampaign(
   arena: Arena,
   limits: CampaignLimits,
 ): Promise<Failure | undefined> {
-  const property = fc.asyncProperty(arbitrary, async (sent) => {
+  let hurried = false;
+  const property = fc.property(arbitrary, async (sent) => {
+    const isLate = !hurried && performance.now() > limits.deadlineMs;
+    // This ends the round between two cases, whereas the time limit abandons a running case.
+    if (isLate) throw new fc.PreconditionFailure(true);
     await arena.revive();
     try {
       await check(sent);
@@ -100,14 +105,13 @@ export async function runCampaign(
   for (let round = 0; !limits.enough(); round++) {
     const leftMs = limits.deadlineMs - performance.now();
     // At least one case runs, even after the deadline.
-    const hurried = leftMs <= 0;
+    hurried = leftMs <= 0;
     if (hurried && round > 0) return undefined;
     const seed = (limits.seed + round) | 0;
-    const result = await fc.check(property, {
+    const result = await runProperty(property, {
       seed,
       numRuns: hurried ? 1 : CASES_A_ROUND,
-      interruptAfterTimeLimit: Math.max(0, leftMs) + limits.shrinkMsMax,
-      ...(hurried ? {} : { skipAllAfterTimeLimit: leftMs }),
+      plugins: [fc.interruptAfterTimeLimit(Math.max(0, leftMs) + limits.shrinkMsMax)],
     });
     if (!result.failed || result.counterexample === null) continue;
     const { errorInstance } = result;

@@ -2,7 +2,7 @@
  * Fuzzes both ends of a link: a non-member that connects to a group's nodes, a fake leader of a
  * follower without a group, and a fake follower that a real leader connects to.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { arbitraryMessageOf } from "../support/data/arbitrary-messages.ts";
 import {
   arbitrarySession,

@@ -1,6 +1,6 @@
 /** Damaged payloads for RESTORE. Their checksums are repaired, so that they reach the decoder. */
 import assert from "node:assert/strict";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { checkLoad } from "#core/contracts/requests/check-load.ts";
 import { commandOf } from "#server/redis/commands/table/table.ts";
 import { exceedsLimit } from "#server/redis/resp/errors.ts";

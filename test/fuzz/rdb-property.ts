@@ -1,5 +1,5 @@
 /** Damaged RDB files. Their checksum is zero, so that the parser itself must notice. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { SAMPLES, sampleFile, withoutChecksum } from "../support/data/rdb-files.ts";
 
 const FILES = SAMPLES.map((name) => withoutChecksum(sampleFile(name)));

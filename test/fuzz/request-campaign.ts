@@ -1,5 +1,5 @@
 /** Sends valid and invalid requests to a group's leader and one follower. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { wronglyAccepted } from "./accepted-write.ts";
 import {
   answersDue,

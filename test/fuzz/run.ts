@@ -2,8 +2,9 @@
  * One full run: several laps of every campaign, so that memory use in the last lap can be compared
  * with the second.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { ScratchRdb } from "../support/data/rdb-files.ts";
+import { runProperty } from "../support/runner/for-all.ts";
 import { Arena } from "./arena.ts";
 import { type Campaign, type Failure, runCampaign, Tally } from "./campaign.ts";
 import { hostileFollowers, insiders, strangers } from "./frame-campaign.ts";
@@ -73,9 +74,9 @@ class FuzzRun {
   }
 
   async toEnd(): Promise<FuzzResult> {
-    this.#readSettings();
-    this.#readFiles();
-    this.#restorePayloads();
+    await this.#readSettings();
+    await this.#readFiles();
+    await this.#restorePayloads();
     const arena = await Arena.start();
     this.#deadlineMs = performance.now() + this.#options.minutes * 60_000;
     try {
@@ -144,38 +145,38 @@ class FuzzRun {
     if (failure !== undefined) this.#failures.push(failure);
   }
 
-  #readSettings(): void {
+  async #readSettings(): Promise<void> {
     this.#campaign = "settings";
     const property = fc.property(arbitrarySettings, (given) => {
       this.#settings += 1;
       this.#tally.ended(refusalOf(given) === undefined ? "setting accepted" : "setting refused");
     });
-    this.#check(property, this.#options.settings);
+    await this.#check(property, this.#options.settings);
   }
 
-  #readFiles(): void {
+  async #readFiles(): Promise<void> {
     this.#campaign = "RDB files";
     using scratch = new ScratchRdb();
     const property = fc.property(arbitraryRdb, (file) => {
       this.#files += 1;
       this.#tally.ended(scratch.refusalOf(file) === undefined ? "file accepted" : "file refused");
     });
-    this.#check(property, this.#options.files);
+    await this.#check(property, this.#options.files);
   }
 
-  #restorePayloads(): void {
+  async #restorePayloads(): Promise<void> {
     this.#campaign = "RESTORE payloads";
     const property = fc.property(arbitraryPayload, (payload) => {
       this.#payloads += 1;
       this.#tally.ended(`payload ${tryRestore(payload)}`);
     });
-    this.#check(property, this.#options.payloads);
+    await this.#check(property, this.#options.payloads);
   }
 
   /** For a campaign that needs no nodes. */
-  #check<Case>(property: fc.IProperty<Case>, numRuns: number): void {
+  async #check<Case>(property: fc.Property<Case>, numRuns: number): Promise<void> {
     const { seed } = this.#options;
-    const result = fc.check(property, { numRuns, seed });
+    const result = await runProperty(property, { numRuns, seed });
     if (!result.failed) return;
     this.#failures.push({
       campaign: this.#campaign,

@@ -1,5 +1,5 @@
 /** Any value of a setting is either accepted, or refused in one line that names the setting. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { type ReadSettings, readSettings } from "#server/config/read-settings.ts";
 import { SettingError } from "#server/config/setting.ts";
 import { SETTINGS, settingNames } from "#server/config/table.ts";

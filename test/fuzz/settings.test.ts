@@ -1,20 +1,19 @@
 /** Fuzzes settings, in the parser and in real processes. */
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { runKvnode } from "../support/processes/kvnode-process.ts";
 import { byTier } from "../support/runner/tier.ts";
 import { arbitrarySettings, checkLine, refusalOf } from "./settings-property.ts";
 
-test("any settings are either accepted or refused in one line", () => {
+test("any settings are either accepted or refused in one line", async () => {
   const property = fc.property(arbitrarySettings, (given) => {
     refusalOf(given);
   });
-  fc.assert(property, { numRuns: byTier({ quick: 1_000, all: 2_000 }) });
+  await fc.assert(property, { numRuns: byTier({ quick: 1_000, all: 2_000 }) });
 });
 
 test("a process with invalid settings prints one line and exits", async () => {
-  const refused = fc
-    .sample(arbitrarySettings, 200)
+  const refused = (await fc.sample(arbitrarySettings, { numRuns: 200 }))
     .filter(({ env, flags }) => {
       const texts = Object.values(env).join("");
       return !texts.includes("\0") && refusalOf({ env, flags }) !== undefined;

@@ -1,6 +1,6 @@
 /** Extracting the value from a request body, which nearly every write does. */
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { KvError } from "#base/errors.ts";
 import { checkValue, onlyFields, parseFields, valueOfBody } from "#server/http/request/body.ts";
 import { forAll } from "../support/runner/for-all.ts";
@@ -99,8 +99,8 @@ const body = fc
     [before, "{", members.join(","), within, end, behind].join(""),
   );
 
-test("the fast paths agree with the reference implementation on every body", () => {
-  forAll(cases(2_000), [body, fc.constantFrom(10, 60, 2_000)], (each, maxValueBytes) => {
+test("the fast paths agree with the reference implementation on every body", async () => {
+  await forAll(cases(2_000), [body, fc.constantFrom(10, 60, 2_000)], (each, maxValueBytes) => {
     const outcome = outcomeOf(() => valueOfBody(each, maxValueBytes));
     expect(outcome).toBe(outcomeOf(() => readSlowly(each, maxValueBytes)));
   });

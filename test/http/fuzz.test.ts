@@ -1,6 +1,6 @@
 /** The node survives arbitrary requests and reports every error as JSON. */
 import { afterAll, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { call } from "../support/http/call.ts";
 import { startHttpGroup } from "../support/in-process/http-group.ts";
 import { byTier } from "../support/runner/tier.ts";
@@ -53,7 +53,7 @@ const body = fc.oneof(
 test("no request causes an internal error on the leader or a follower", async () => {
   const request = fc.record({ method: fc.constantFrom(...METHODS), target, body });
   await fc.assert(
-    fc.asyncProperty(request, async ({ method, target: path, body: sent }) => {
+    fc.property(request, async ({ method, target: path, body: sent }) => {
       for (const node of group.nodes) {
         const hasBody = !["GET", "HEAD"].includes(method);
         const answer = await call(method, node.url + path, hasBody ? sent : undefined);

@@ -1,6 +1,6 @@
 /** Every key and every JSON value is returned exactly as sent, on the leader and on a follower. */
 import { afterAll, describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { call } from "../support/http/call.ts";
 import {
   type HttpNode,
@@ -13,7 +13,7 @@ const anyKey = fc
   .string({ unit: "binary", minLength: 1, maxLength: 40 })
   .filter((key) => key !== "." && key !== "..");
 // Warm up: the first sample is slow, and would block the heartbeats of the in-process nodes.
-fc.sample(anyKey, 1);
+await fc.sample(anyKey, { numRuns: 1 });
 
 const group = await startHttpGroup({ followers: 1, writeQuorum: 1 });
 const leader = group.leader;
@@ -79,7 +79,7 @@ describe("keys", () => {
 
   test("with any Unicode text work in paths, lists and compatibility endpoints", async () => {
     await fc.assert(
-      fc.asyncProperty(anyKey, async (key) => {
+      fc.property(anyKey, async (key) => {
         const escaped = encodeURIComponent(key);
         expect((await call("PUT", `${leader.url}/kv/${escaped}`, { value: key })).body.key).toBe(
           key,
@@ -146,7 +146,7 @@ describe("values", () => {
 
   test("of any kind round-trip as the same JSON through every endpoint", async () => {
     await fc.assert(
-      fc.asyncProperty(fc.jsonValue({ maxDepth: 4 }), async (value) => {
+      fc.property(fc.jsonValue({ maxDepth: 4 }), async (value) => {
         const text = JSON.stringify(value);
         const { url } = leader;
         const ways = [

@@ -1,6 +1,6 @@
 /** The disk, epoch and connection metrics in `/metrics`, and when they are omitted. */
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { Histogram, Registry } from "prom-client";
 import type { NodeStatus } from "#core/contracts/api/status.ts";
 import type { NodeCounters } from "#core/contracts/interfaces/service.ts";
@@ -110,7 +110,7 @@ test("the duration histogram renders like the Prometheus client's", async () => 
   const told = { name: "some_duration_seconds", help: "How long it took." };
   const bounds = fc.uniqueArray(fc.double({ min: 1e-7, max: 1e7, noNaN: true }), { maxLength: 5 });
   await fc.assert(
-    fc.asyncProperty(bounds, fc.array(fc.nat(6)), async (unsorted, counted) => {
+    fc.property(bounds, fc.array(fc.nat(6)), async (unsorted, counted) => {
       const buckets = unsorted.sort((one, other) => one - other);
       const registers = [new Registry()];
       const theirs = new Histogram({ ...told, buckets, registers });

@@ -165,7 +165,7 @@ test.if(FULL_SUITE)(
       types: [],
     };
     writeFileSync(join(folder, "tsconfig.json"), JSON.stringify({ compilerOptions }));
-    await run(folder, join(MODULES, "typescript/bin/tsc"));
+    await run(folder, join(MODULES, "@typescript/native/bin/tsc"));
     expect(await run(folder, "main.ts")).toBe("hello true {shop}/order/7 void\n".repeat(2));
   },
 );

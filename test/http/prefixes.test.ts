@@ -34,7 +34,7 @@ describe.each([
     const path = `/kv?prefix=t/&delimiter=/&delimiter=:&limit=${limit}`;
     const keys: string[] = [];
     const prefixes: string[] = [];
-    for (let after: string | null = ""; after !== null; ) {
+    for (let after: string | null = ""; after !== null;) {
       const page = await get(`${path}&after=${encodeURIComponent(after)}`);
       expect(page.items.length + page.prefixes.length).toBeLessThanOrEqual(limit);
       keys.push(...page.items.map(({ key }: { key: string }) => key));

@@ -1,6 +1,6 @@
 /** Tests the checker on known histories, against the brute-force reference, and for speed. */
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { randomBelow } from "#base/random.ts";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 import { checkLinearizable } from "#tools/lab/linearizability/check.ts";
@@ -164,7 +164,7 @@ describe("the checker", () => {
     expect(() => checkLinearizable([write("1", 5)])).toThrow("the return time is missing");
   });
 
-  test("agrees with brute force on small random histories", () => {
+  test("agrees with brute force on small random histories", async () => {
     const numRuns = cases(6_000);
     const found = { linearizable: 0, not: 0 };
     const agree = (history: Operation[]) => {
@@ -172,8 +172,8 @@ describe("the checker", () => {
       found[expected ? "linearizable" : "not"] += 1;
       expect(checkLinearizable(history).linearizable).toBe(expected);
     };
-    fc.assert(fc.property(fc.array(anyOperation, { maxLength: 7 }), agree), { numRuns });
-    fc.assert(fc.property(nearlyLinearizable, agree), { numRuns });
+    await fc.assert(fc.property(fc.array(anyOperation, { maxLength: 7 }), agree), { numRuns });
+    await fc.assert(fc.property(nearlyLinearizable, agree), { numRuns });
     expect(found.linearizable).toBeGreaterThan(numRuns / 2);
     expect(found.not).toBeGreaterThan(numRuns / 2);
   });

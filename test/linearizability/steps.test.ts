@@ -1,6 +1,6 @@
 /** Tests the general checker against the brute-force reference, and on two keys. */
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 import { counts, endOf, type Operation } from "#tools/lab/linearizability/history.ts";
 import { forAll } from "../support/runner/for-all.ts";
@@ -34,14 +34,14 @@ function toCalls(history: readonly Operation[]): RegisterCall[] {
 }
 
 describe("the general checker", () => {
-  test("agrees with brute force on register histories with one response changed", () => {
+  test("agrees with brute force on register histories with one response changed", async () => {
     const found = { yes: 0, no: 0 };
     const histories = fc.record({
       seed: fc.nat(),
       changed: fc.nat(15),
       value: fc.constantFrom("1", "2", undefined),
     });
-    forAll(4_000, [histories], ({ seed, changed, value }) => {
+    await forAll(4_000, [histories], ({ seed, changed, value }) => {
       const random = createSeededRandom(seed);
       const history = simulateRegister({ random, clients: 4, operations: 8, values: 2 });
       const told = history.map((each, index) =>

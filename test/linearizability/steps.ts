@@ -91,7 +91,7 @@ export function searchSteps<State, Call extends Step>(
   };
 
   const places = [place(model.initial)];
-  for (let steps = 0; left > 0; ) {
+  for (let steps = 0; left > 0;) {
     const last = places.at(-1);
     if (last === undefined) {
       const name = (indexes: readonly number[]) => indexes.map(callAt);

@@ -52,7 +52,7 @@ async function askWhileLoading(node: GroupNode, calls: readonly string[]) {
   await waitUntil(() => fetch(`${node.url}/health`), { what: "the port to open" });
   await Promise.all(
     [...seen].map(async ([call, answers]) => {
-      for (let answer = await nodes.ask(node, call); answer.body.loading; ) {
+      for (let answer = await nodes.ask(node, call); answer.body.loading;) {
         answers.push(answer);
         answer = await nodes.ask(node, call);
       }

@@ -1,6 +1,6 @@
 /** The commands that are sent to both Redis and kvnode. All keys are in one partition. */
 import { hash } from "node:crypto";
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 const SHA = hash("sha1", "return(2)", "hex");
 
@@ -95,7 +95,11 @@ export const STREAMS = [
 ];
 
 /** Generates commands whose replies do not depend on timing. */
-export function randomLines(seed: number, count: number, listsInMulti: boolean): string[] {
+export async function randomLines(
+  seed: number,
+  count: number,
+  listsInMulti: boolean,
+): Promise<string[]> {
   const of = (words: string) => fc.constantFrom(...words.split("|"));
   const line = (...parts: fc.Arbitrary<string>[]) => fc.tuple(...parts).map((all) => all.join(" "));
   const some = (part: fc.Arbitrary<string>, between = " ") =>
@@ -128,14 +132,14 @@ export function randomLines(seed: number, count: number, listsInMulti: boolean):
     fc.tuple(fc.array(queued), of("EXEC|EXEC|DISCARD")).map((all) => ["MULTI", ...all.flat()]),
     some(of("*|?|a|[|]|[^|a-c|c-a|-|\\"), "").map((glob) => [`KEYS @${glob}`]),
   );
-  const lines = fc.sample(block, { seed, numRuns: count }).flat();
+  const lines = (await fc.sample(block, { seed, numRuns: count })).flat();
   // Redis counts an expired key until a command accesses it.
   const touching = lines.flatMap((one) => (one === "DBSIZE" ? ["EXISTS @a @b @c", one] : one));
   return withKeys([...touching, "FLUSHALL"]);
 }
 
 /** Generates mostly transactions, writes and messages, and now and then what stops merging. */
-export function randomPipeline(seed: number, count: number): string[] {
+export async function randomPipeline(seed: number, count: number): Promise<string[]> {
   const mostly = (usual: string, rare: string) =>
     fc.oneof(
       { weight: 12, arbitrary: fc.constantFrom(...usual.split("|")) },
@@ -148,7 +152,7 @@ export function randomPipeline(seed: number, count: number): string[] {
   );
   const commands = fc.array(command, { maxLength: 4 });
   const transaction = fc.tuple(fc.constant("MULTI"), commands, mostly("EXEC", "DISCARD"));
-  const blocks = fc.sample(fc.oneof(commands, transaction), { seed, numRuns: count });
+  const blocks = await fc.sample(fc.oneof(commands, transaction), { seed, numRuns: count });
   const lines = blocks.flat(2).map((line, at) => line.replace("#", String(at)));
   return withKeys([...lines, "DISCARD", "FLUSHALL"]);
 }

@@ -1,6 +1,6 @@
 /** Cursors that a client has cut short, kept for too long, or made up. */
 import { beforeAll, describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { groupCursor, ShortCursors } from "#server/redis/session/cursor-numbers.ts";
 import { Cursors } from "#server/redis/session/cursors.ts";
 import { start } from "../support/processes/beside-files.ts";
@@ -74,7 +74,7 @@ describe("in a group", () => {
       way: oneOf(WAYS),
     });
     for (const keep of Object.values(KEPT_IN)) {
-      const property = fc.asyncProperty(scans, async ({ names, pages, options, way }) => {
+      const property = fc.property(scans, async ({ names, pages, options, way }) => {
         await at(0).ask("DEL k");
         await addAll(at(0), `${type.add} k`, names, type.wordsOf);
         const count = Math.ceil(names.length / pages);
@@ -155,7 +155,7 @@ describe("in a group", () => {
     );
     const commands = fc.constantFrom("SCAN", "ZSCAN app/own", "ZSCAN app/none", "ZSCAN z-secret");
     const options = fc.constantFrom("", " COUNT 999", " MATCH *secret*", " MATCH z*", " MATCH a*");
-    const property = fc.asyncProperty(
+    const property = fc.property(
       fc.tuple(commands, cursors, options, oneOf(WAYS), fc.nat(1)),
       async ([command, cursor, option, way, turn]) => {
         const reply = await way(app(turn), `${command} ${cursor}${option}`);

@@ -1,7 +1,7 @@
 /** Keyspace notifications and shard channels on real nodes, and compared with a real Redis. */
 
 import { beforeAll, describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { GroupNode } from "../support/processes/kvnode-process.ts";
 import { hasReference } from "../support/processes/references.ts";
 import { SEED } from "../support/runner/seed.ts";
@@ -241,9 +241,9 @@ describe.skipIf(!hasRedis())("as in Redis", () => {
         fc.tuple(command, blocking).map((both) => ["MULTI", ...both, "EXEC"]),
       );
       // A write before each block puts its text among the events, so a difference shows its cause.
-      const lines = fc
-        .sample(block, { seed: SEED, numRuns: LONG_SUITE ? 2_000 : 600 })
-        .flatMap((one) => [`INCR ${`${one}`.replace(/\s/g, "_").slice(0, 200)}`, one].flat());
+      const lines = (
+        await fc.sample(block, { seed: SEED, numRuns: LONG_SUITE ? 2_000 : 600 })
+      ).flatMap((one) => [`INCR ${`${one}`.replace(/\s/g, "_").slice(0, 200)}`, one].flat());
       const expected = await eventsOf(await nodes.reference(reference), lines);
       const found = await eventsOf(portOf(pair.follower), lines);
       const end = found.findIndex((event, at) => event !== expected[at]) + 1 || expected.length;
@@ -262,7 +262,11 @@ describe.skipIf(!hasRedis())("as in Redis", () => {
       line(of("SPUBLISH|PUBLISH"), of("a 1|b 2|a")),
       of(`${GET}|${SET} Egx|${SET} KAg|${SET} `),
     );
-    const lines = [`${SET} `, ...fc.sample(command, { seed: SEED, numRuns: 1_000 }), "QUIT"];
+    const lines = [
+      `${SET} `,
+      ...(await fc.sample(command, { seed: SEED, numRuns: 1_000 })),
+      "QUIT",
+    ];
     async function play(port: number) {
       using wire = new Wire(port);
       await wire.ask(`HELLO ${protocol}`);

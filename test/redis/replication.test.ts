@@ -110,7 +110,7 @@ describe("in a group with automatic failover", () => {
       using wire = dial(node);
       for (let step = 0; step < 20; step++) {
         await wire.ask("INCR steps");
-        for (let reply: unknown = "*-1\r\n"; reply === "*-1\r\n"; ) {
+        for (let reply: unknown = "*-1\r\n"; reply === "*-1\r\n";) {
           await wire.ask("WATCH steps");
           const next = numberIn(await wire.ask("GET steps")) + 1;
           reply = (await wire.pipelined(["MULTI", `SET steps ${next}`, "EXEC"])).pop();
@@ -125,7 +125,7 @@ describe("in a group with automatic failover", () => {
   test("acknowledged INCRs survive a killed leader, and refused ones are not applied", async () => {
     const count = async (node: GroupNode, index: number) => {
       using wire = dial(node);
-      for (let [acknowledged, doubtful] = [0, 0]; acknowledged < 150; ) {
+      for (let [acknowledged, doubtful] = [0, 0]; acknowledged < 150;) {
         const asked = wire.ask(`INCR survivor${index}`);
         if (acknowledged === 50) group[0].kill("SIGKILL");
         const reply = await asked;

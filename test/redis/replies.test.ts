@@ -73,14 +73,14 @@ function compareReplies(place: Place): void {
   test.if(FULL_SUITE && hasRedis())("answers random commands as Redis 7.4 does", async () => {
     for (const way of WAYS) {
       const seed = 100 * SEED + 11 * PLACES.indexOf(place) + WAYS.indexOf(way);
-      const lines = randomLines(seed, way === "pipelined" ? 250 : 60, place !== "worker");
+      const lines = await randomLines(seed, way === "pipelined" ? 250 : 60, place !== "worker");
       const at = (port: number) => play(port, lines, 2 + (seed % 2), way);
       expect(await at(portOf(places[place]))).toEqual(await at(redisPort));
     }
   });
 
   test.if(hasRedis())("answers and publishes as Redis 7.4 does in a random pipeline", async () => {
-    const lines = randomPipeline(100 * SEED + PLACES.indexOf(place), 300);
+    const lines = await randomPipeline(100 * SEED + PLACES.indexOf(place), 300);
     async function at(port: number) {
       using subscriber = new Wire(port);
       await subscriber.ask("SUBSCRIBE c");
@@ -98,7 +98,7 @@ describe("with one follower", () => {
   test("a SCAN in a MULTI returns keys that later commands delete, on the right page", async () => {
     using wire = dial(places.follower);
     const pages: string[] = [];
-    for (let cursor = "0"; pages.length === 0 || cursor !== "0"; ) {
+    for (let cursor = "0"; pages.length === 0 || cursor !== "0";) {
       const scan = `SCAN ${cursor} MATCH p? COUNT 1`;
       const lines = ["MULTI", "MSET p1 v p2 v p3 v p4 v p5 v", scan, "DEL p1 p3 p5", "EXEC"];
       const reply = (await wire.pipelined(lines)).pop() ?? "";

@@ -3,7 +3,7 @@
  * each mode of a connection, and everything that can be observed is compared.
  */
 import { beforeAll, describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { findCommand } from "#server/redis/commands/table/table.ts";
 import type { Holder } from "../support/processes/credentials.ts";
 import type { GroupNode } from "../support/processes/kvnode-process.ts";
@@ -269,7 +269,7 @@ async function play({ node, group }: Place, mode: Mode, lines: string[], isPipel
 
 async function compare(place: Place, mode: Mode, seed: number) {
   const runs = [];
-  const random = fc.sample(linesOf(mode), { seed, numRuns: RUNS });
+  const random = await fc.sample(linesOf(mode), { seed, numRuns: RUNS });
   for (const lines of [fixedLinesOf(mode), ...random]) {
     try {
       const single = await play(place, mode, lines, false);

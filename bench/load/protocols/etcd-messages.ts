@@ -51,7 +51,7 @@ export function replacement({ key, value, revision }: Replacement): Buffer {
 export function outcomeOf(message: Uint8Array): { revision: number; succeeded: boolean } {
   const headerEnd = 2 + (message[1] ?? 0);
   let revision = 0;
-  for (let at = 2; at < headerEnd; ) {
+  for (let at = 2; at < headerEnd;) {
     const field = (message[at] ?? 0) >> 3;
     let value = 0;
     let scale = 1;

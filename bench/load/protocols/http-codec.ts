@@ -66,7 +66,7 @@ function bodyRanges(head: string, bytes: Buffer, from: number): [number, number]
   }
   if (!CHUNKED.test(head)) throw new ProtocolError("the response has no length");
   const ranges: [number, number][] = [];
-  for (let at = from; ; ) {
+  for (let at = from; ;) {
     const lineEnd = bytes.indexOf("\r\n", at, "latin1");
     if (lineEnd < 0) return undefined;
     const size = Number.parseInt(bytes.toString("latin1", at, lineEnd), 16);

@@ -27,7 +27,7 @@ export function maxOf(numbers: Iterable<number>, floor = Number.NEGATIVE_INFINIT
  */
 export function countWhile(length: number, holds: (at: number) => boolean): number {
   let low = 0;
-  for (let high = length; low < high; ) {
+  for (let high = length; low < high;) {
     const middle = (low + high) >> 1;
     if (holds(middle)) low = middle + 1;
     else high = middle;

@@ -54,7 +54,7 @@ export class BlockList<T> {
   #blockOf(index: number): number {
     const starts = this.#starts;
     let low = 0;
-    for (let high = starts.length - 1; low < high; ) {
+    for (let high = starts.length - 1; low < high;) {
       const middle = (low + high + 1) >> 1;
       if ((starts[middle] as number) <= index) low = middle;
       else high = middle - 1;

@@ -71,7 +71,7 @@ export class KeyRanks {
     if (visible !== undefined) return this.size - visible.keys;
     const end = this.rank(prefix + PAST_ALL_KEYS);
     let count = 0;
-    for (let rank = this.rank(prefix); rank < end; ) {
+    for (let rank = this.rank(prefix); rank < end;) {
       madeProgress();
       const hidden = Math.min(this.hiddenFrom(rank), end - rank);
       count += hidden;

@@ -51,13 +51,13 @@ export function* walkAll(data: IndexedStore): Generator<Entry | undefined> {
     return number === NO_RECORD ? undefined : store.records.entry(number, key);
   };
   yield* store.from("");
-  for (let from = INTERNAL_PREFIX; ; ) {
+  for (let from = INTERNAL_PREFIX; ;) {
     const keys = collections.unscoredKeysFrom(from).take(PAGE).toArray();
     if (keys.length === 0) break;
     for (const key of keys) yield current(key);
     from = `${keys.at(-1)}\0`;
   }
-  for (let after = 0; ; ) {
+  for (let after = 0; ;) {
     const { keys, last } = tombstonesAbove(data, after);
     if (last === after) return;
     yield undefined;

@@ -47,7 +47,7 @@ export function* walkVisible(replica: Stored, range: KeyRange): Generator<Walked
   const { prefix } = range;
   // `steps` starts at its limit. If the first key is hidden, the previous page has probably ended
   // within a run of hidden keys, so the walk jumps at once.
-  for (let rest = range, steps = STEPS_MAX; ; ) {
+  for (let rest = range, steps = STEPS_MAX; ;) {
     let first: Entry | undefined;
     let marks = replica.flushMarks;
     for (const entry of replica.walkStored(rest)) {

@@ -34,7 +34,7 @@ export function* digestOf(
   const digest = new Digest();
   for (const group of groups) {
     // Start over if a snapshot has replaced the replica between two steps.
-    for (let hashed: Replica | undefined; hashed !== group.replica; ) {
+    for (let hashed: Replica | undefined; hashed !== group.replica;) {
       hashed = group.replica;
       const own = yield* hashed.digesting(follower);
       if (hashed === group.replica) digest.addAll(own);

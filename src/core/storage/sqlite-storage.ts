@@ -307,7 +307,7 @@ export class SqliteStorage implements DiskStorage {
 
   *staged(group: number): Generator<Entry> {
     try {
-      for (let isDone = false; !isDone; ) {
+      for (let isDone = false; !isDone;) {
         const connected = this.#connected();
         isDone = true;
         for (const entry of connected.tables.rows.entries(connected.sides.knownIncoming(group))) {
@@ -326,7 +326,7 @@ export class SqliteStorage implements DiskStorage {
   *verifying(group: number, entries: number): Generator<number> {
     try {
       let found = 0;
-      for (let after: string | null | undefined = null; after !== undefined; ) {
+      for (let after: string | null | undefined = null; after !== undefined;) {
         const { sides, tables } = this.#connected();
         const side = sides.knownCurrent(group) ?? -1;
         const page = tables.rows.page(side, after, VERIFIED_BYTES);

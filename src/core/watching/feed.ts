@@ -316,7 +316,7 @@ export class Feed implements WatchedFeed {
  * write, which then never commits.
  */
 function newestIn(replica: Replica, committed: number): number {
-  for (let newest = committed; ; ) {
+  for (let newest = committed; ;) {
     const next = replica.firstAbove(newest);
     if (next === undefined) return newest;
     newest = next;

@@ -47,7 +47,7 @@ export class UnreadEvents implements ChunkSource {
 
   take(): WatchEvent[] {
     const taken: WatchEvent[] = [];
-    for (let bytes = 0; bytes < JOINED_AT_ONCE && !this.isEmpty; ) {
+    for (let bytes = 0; bytes < JOINED_AT_ONCE && !this.isEmpty;) {
       const event = this.#events.shift() as WatchEvent;
       for (const entry of entriesOf(event)) bytes += chunkedBytes(entry);
       const entries = entriesOf(event).map((entry) => withChunksJoined(entry, this));

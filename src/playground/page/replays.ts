@@ -35,7 +35,7 @@ export function prepare(game: Game, done = () => {}, afterMs = 0): AbortControll
 /** Runs `work` in time slices, and passes its result to `done`. Returns a function to cancel it. */
 export function inSlices<T>(work: Generator<void, T>, done: (result: T) => void): () => void {
   let timer = setTimeout(function slice() {
-    for (const endMs = performance.now() + SLICE_MS; performance.now() < endMs; ) {
+    for (const endMs = performance.now() + SLICE_MS; performance.now() < endMs;) {
       const step = work.next();
       if (step.done) return done(step.value);
     }

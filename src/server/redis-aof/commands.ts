@@ -128,7 +128,7 @@ export class CommandReader {
   #read(position: number, length: number): string {
     const { fd, end } = this.#section;
     const bytes = Buffer.allocUnsafe(Math.max(0, Math.min(length, end - position)));
-    for (let done = 0; done < bytes.length; ) {
+    for (let done = 0; done < bytes.length;) {
       const read = readSync(fd, bytes, done, bytes.length - done, position + done);
       if (read === 0) throw new RedisFileError("shrank while it was read", "stop Redis first");
       done += read;

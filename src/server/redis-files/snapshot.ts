@@ -144,7 +144,7 @@ export class Snapshot implements Disposable {
    * replica and `#kept`.
    */
   *membersBetween(from: string, to: string): Generator<CollectionMember | undefined> {
-    for (let start = from; start < to; ) {
+    for (let start = from; start < to;) {
       this.#keepReplaced();
       const live = this.#page(this.#live, start, to);
       const kept = this.#page(this.#kept, start, live.end);

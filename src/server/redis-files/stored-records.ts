@@ -120,13 +120,13 @@ function* unpacked(replica: Source, { id, ends }: Metadata, isStream: boolean) {
  * changes to other collections shift them.
  */
 function* entriesOf(replica: Pick<Replica, "collections">, prefix: string, end: string) {
-  for (let done = 0, hasMore = true; hasMore; ) {
+  for (let done = 0, hasMore = true; hasMore;) {
     const { collections } = replica;
     const page: CollectionMember[] = [];
     const start = collections.rank(prefix) + done;
     const left = collections.rank(prefix + end) - start;
     const count = Math.min(left, PART_MAX.members);
-    for (let bytes = 0; page.length < count && bytes < PART_MAX.bytes; ) {
+    for (let bytes = 0; page.length < count && bytes < PART_MAX.bytes;) {
       const member = collections.memberAt(start + page.length);
       bytes += memberBytes(member);
       page.push(member);

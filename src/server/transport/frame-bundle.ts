@@ -38,7 +38,7 @@ export function unbundleFrames(message: Uint8Array): readonly Uint8Array[] {
   }
   const view = new DataView(message.buffer, message.byteOffset, message.byteLength);
   const frames: Uint8Array[] = [];
-  for (let at = HEAD_BYTES; at < message.length; ) {
+  for (let at = HEAD_BYTES; at < message.length;) {
     const start = at + LENGTH_BYTES;
     const end = start <= message.length ? start + view.getUint32(at, true) : Number.NaN;
     if (!(end <= message.length)) {

@@ -89,7 +89,7 @@ export class Client {
    */
   async *members(key: Bytes, options: MembersOptions = {}): AsyncGenerator<Member, void> {
     const { level = "linearizable", pageSize = 100 } = options;
-    for (let after: string | undefined; ; ) {
+    for (let after: string | undefined; ;) {
       const page = await this.#read(key, { level, limit: pageSize, after });
       if (page === undefined) return;
       if (page.type === undefined) throw wrongType(String(page.key), "a value; read it with get");

@@ -36,8 +36,7 @@ export function createTlsFetch(options: TlsOptions): Fetch {
   if (bun !== undefined) return fetchWith({ tls: trusting });
   if (load !== undefined) return createNodeFetch(load, trusting);
   throw invalid(
-    "The tls option needs Node 20.16, Bun or Deno 2; in a browser, install the certificates " +
-      "there.",
+    "The tls option needs Node, Bun or Deno 2; in a browser, install the certificates there.",
   );
 }
 

@@ -149,7 +149,7 @@ function isPlain(value: object): boolean {
 
 /** Whether an object without own properties has getters, inherited values or private fields. */
 function hidesState(value: object): boolean {
-  for (let at = value; !isPlain(at); ) {
+  for (let at = value; !isPlain(at);) {
     at = Object.getPrototypeOf(at);
     const members = Object.values(Object.getOwnPropertyDescriptors(at));
     const isState = ({ get, enumerable, value }: PropertyDescriptor) =>

@@ -1,6 +1,6 @@
 /** The replies with REDIS_DISCOVERY=cluster, beside those of a Redis Cluster of one shard. */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { launch } from "../../support/processes/beside-files.ts";
 import { freePort, HOST } from "../../support/processes/free-port.ts";
 import { hasReference } from "../../support/processes/references.ts";
@@ -83,7 +83,13 @@ describe.if(hasRedis).each([2, 3])("in RESP%d, as in Redis Cluster,", (protocol)
 test.if(hasRedis)("binary keys and hash tags have the slots that Redis gives them", async () => {
   const byte = fc.integer({ min: 0, max: 255 }).map((code) => String.fromCharCode(code));
   const key = fc.string({ unit: fc.oneof(byte, fc.constantFrom(..."{}\n")), maxLength: 12 });
-  const keys = [...fc.sample(key, 3_000), "", "{}{a}", "{{a}}", "é".repeat(100_000)];
+  const keys = [
+    ...(await fc.sample(key, { numRuns: 3_000 })),
+    "",
+    "{}{a}",
+    "{{a}}",
+    "é".repeat(100_000),
+  ];
   const lines = keys.map((one) => ["CLUSTER", "KEYSLOT", one]);
   lines.push(["EVAL", "return redis.call('cluster', 'keyslot', ARGV[1])", "0", "{ÿ}a"]);
   const slotsAt = async (port: number) => (await ask(port, lines)).map((it, at) => [keys[at], it]);

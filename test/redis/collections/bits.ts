@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { CHUNK_BYTES, CHUNKED_ABOVE } from "#core/entries/formats/chunks.ts";
 import { times } from "../wire.ts";
 import { key, line, member, of, often, type RandomCommands, some } from "./random-lines.ts";

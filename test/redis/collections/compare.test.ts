@@ -3,7 +3,7 @@
  * Pipelines and MULTI put many commands into one batch. ../allowances.md lists what may differ.
  */
 import { beforeAll, describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { GroupNode } from "../../support/processes/kvnode-process.ts";
 import { hasReference } from "../../support/processes/references.ts";
 import { SEED } from "../../support/runner/seed.ts";
@@ -68,7 +68,7 @@ const GENERIC = fc.oneof(
 const FROM_HASH_TABLE =
   /^(H(KEYS|VALS|GETALL|RANDFIELD)|S(MEMBERS|UNION|INTER|DIFF|POP|RANDMEMBER)|[HSZ]SCAN)$/;
 
-function linesOf(
+async function linesOf(
   { command, blocking = command, generic = GENERIC, dump, after }: RandomCommands,
   seed: number,
   numRuns: number,
@@ -81,7 +81,7 @@ function linesOf(
     fc.array(fc.oneof(often(any), often(blocking, 1))).map((all) => ["MULTI", ...all, "EXEC"]),
     fc.constant([...["@a", "@b", "@c"].map(dump), "SCAN 0 MATCH @a TYPE list COUNT 99"]),
   );
-  const lines = ["SET @s v", ...fc.sample(block, { seed, numRuns }).flat()];
+  const lines = ["SET @s v", ...(await fc.sample(block, { seed, numRuns })).flat()];
   return lines
     .flatMap((one) => [one, ...(after?.(one) ?? [])])
     .map((one) => one.replaceAll(" @", " {k}"));
@@ -188,7 +188,7 @@ describe.skipIf(!hasRedis())("random commands get the replies of Redis", () => {
       );
       await wire.pipelined(["FLUSHALL", ...lines]);
       const pages: string[][] = [];
-      for (let cursor = "0"; cursor !== "0" || pages.length === 0; ) {
+      for (let cursor = "0"; cursor !== "0" || pages.length === 0;) {
         const [next = "", page = ""] = itemsOf(await wire.ask(`${scan} ${cursor} COUNT 3`));
         cursor = next.split("\r\n")[1] ?? "0";
         pages.push(itemsOf(page));
@@ -213,7 +213,7 @@ describe.skipIf(!hasRedis())("random commands get the replies of Redis", () => {
     const type = { ...(TYPES[name] as RandomCommands), names: names as Names };
     for (const [index, run] of RUNS.entries()) {
       const blocks = SCALE * run.blocks;
-      const lines = linesOf(type, 10 * SEED + index, blocks)
+      const lines = (await linesOf(type, 10 * SEED + index, blocks))
         .map((one) => (names === "long" ? one : one.replaceAll(LONG, "\xe9")))
         // A partitioned cluster refuses KEYS in MULTI.
         .map((one) => (run.place === "worker" ? one.replace(/^KEYS/, "EXISTS") : one));

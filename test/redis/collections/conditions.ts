@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { key, line, of, often, type RandomCommands, some } from "./random-lines.ts";
 
 const value = of("1|1|1|2|2|11||\xff");

@@ -1,5 +1,5 @@
 /** Building blocks for random commands on collections. `@a` stands for a key. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { Reference } from "../../support/processes/references.ts";
 
 export type Words = fc.Arbitrary<string>;

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { key, line, member, of, often, type RandomCommands, some } from "./random-lines.ts";
 
 const integer = of("0|2|9|10|100|-1|-20|9223372036854775807|9223372036854775806");

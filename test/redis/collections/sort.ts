@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { key, line, of, often, type RandomCommands, some } from "./random-lines.ts";
 
 /** Without `1e999`, after which Redis also fails the next SORT of valid numbers. */

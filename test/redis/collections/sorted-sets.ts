@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { formatDouble } from "#server/redis/values/double-text.ts";
 import {
   count,

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { LONG, line, of, often, type RandomCommands, some } from "./random-lines.ts";
 
 const key = fc.oneof(often(of("@a"), 12), of("@b|@b|@b|@c|@s"));

@@ -1,4 +1,4 @@
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { key, line, member, of, often, type RandomCommands, sized, some } from "./random-lines.ts";
 import { STREAM_GROUPS } from "./stream-groups.ts";
 

@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { RULES } from "#server/http/access/rules.ts";
 import { CATEGORIES } from "#server/redis/commands/table/command.ts";
 import { COMMANDS, commandOf, lookUp, PARENTS } from "#server/redis/commands/table/table.ts";
@@ -43,9 +43,9 @@ const RULE_LIST = fc.tuple(
   fc.array(RULE, { minLength: 2, maxLength: 12 }),
   fc.constantFrom("~* &*", "~*", "~k* &k*", "~other* &other*", "~other* &*", "resetkeys"),
 );
-const RANDOM = fc
-  .sample(RULE_LIST, byTier({ all: 200, long: 1_000 }))
-  .map((it) => it.flat().join(" "));
+const RANDOM = (await fc.sample(RULE_LIST, { numRuns: byTier({ all: 200, long: 1_000 }) })).map(
+  (it) => it.flat().join(" "),
+);
 
 const USERS = {
   root: "~* &* +@all",

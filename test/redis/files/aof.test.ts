@@ -2,7 +2,7 @@
 import { describe, expect, test } from "bun:test";
 import { join } from "node:path";
 import { Queue, Worker } from "bullmq";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { Registers } from "#server/redis/values/hyperloglog.ts";
 import { readRdbFile } from "../../support/data/rdb-files.ts";
 import { fillServer, runCommands } from "../../support/data/redis-dataset.ts";
@@ -57,21 +57,22 @@ const ONLY_IN_VALKEY =
   /HEXPIREAT.* (NX|XX|GT|LT) (NX|XX|GT|LT) |(EXAT|HEXPIREAT \S+) 9{11} | FIELD /i;
 
 /** Each corpus has keys of its own, which the next phase uses again. */
-function randomLines(seed: number): string[] {
-  return times(ROUNDS, (round) =>
-    CORPORA.flatMap(({ command }, at) => {
+async function randomLines(seed: number): Promise<string[]> {
+  const lines: string[] = [];
+  for (let round = 0; round < ROUNDS; round++) {
+    for (const [at, { command }] of CORPORA.entries()) {
       const any = fc.oneof(often(command, 20), often(GENERIC, 1));
       const block = fc.oneof(
         { arbitrary: fc.array(any), weight: 4 },
         fc.array(any).map((all) => ["MULTI", ...all, "EXEC"]),
         fc.array(line(of("EVAL return(redis.pcall(unpack(ARGV))) 0"), command), { maxLength: 3 }),
       );
-      const lines = fc.sample(block, { seed: 100 * seed + round, numRuns: 15 }).flat();
-      return lines
-        .filter((one) => !ONLY_IN_VALKEY.test(one))
-        .map((one) => one.replaceAll(" @", ` ${round}:${at}:`));
-    }),
-  ).flat();
+      const blocks = await fc.sample(block, { seed: 100 * seed + round, numRuns: 15 });
+      const kept = blocks.flat().filter((one) => !ONLY_IN_VALKEY.test(one));
+      lines.push(...kept.map((one) => one.replaceAll(" @", ` ${round}:${at}:`)));
+    }
+  }
+  return lines;
 }
 
 const library = (name: string) =>
@@ -169,9 +170,9 @@ test.if(hasReference())("a replay keeps the order of small hashes and sets", asy
   using wire = new Wire(server.port);
   for (const [index, { command, after }] of [HASHES, FIELD_TTLS, SETS].entries()) {
     const any = fc.oneof(often(command, 20), often(GENERIC, 1));
-    const lines = fc
-      .sample(any, { seed: SEED, numRuns: 600 * ROUNDS })
-      .map((one, at) => one.replaceAll(LONG, "x").replaceAll(" @", ` ${index}:${at % 10}:`));
+    const lines = (await fc.sample(any, { seed: SEED, numRuns: 600 * ROUNDS })).map((one, at) =>
+      one.replaceAll(LONG, "x").replaceAll(" @", ` ${index}:${at % 10}:`),
+    );
     await wire.pipelined(lines.flatMap((one) => [one, ...(after?.(one) ?? [])]));
   }
   await wire.pipelined(["DEBUG LOADAOF", "SAVE"]);
@@ -192,7 +193,7 @@ describe.each(SERVERS)("the append-only files of $name", ({ program, isPresent }
     await fillServer(server.port, { seed: SEED, keysPerType: 4, largeSize, hasFieldTtls });
     for (const [phase, usesRdb] of ([undefined, "yes", "no"] as const).entries()) {
       if (usesRdb !== undefined) await rewrite(wire, usesRdb);
-      await wire.pipelined([...randomLines(3 * SEED + phase), ...OTHERS]);
+      await wire.pipelined([...(await randomLines(3 * SEED + phase)), ...OTHERS]);
       await restoreAll(server.port, `${phase}:`);
       // With little memory, keys move to the spill and back all the time.
       const memoryBytes = phase === 0 ? 2 ** 25 : 2 ** 18;

@@ -37,7 +37,7 @@ export class CachingClients {
   async #run(): Promise<void> {
     const { clock } = this.#world;
     const thinkMs = logUniform(this.#random, 50, 400);
-    for (let session: Session | undefined; ; ) {
+    for (let session: Session | undefined; ;) {
       await delay(clock, thinkMs * (0.5 + this.#random.next()));
       if (clock.nowMs() > this.#stoppedAtMs + 2 * OUTDATED_MS_MAX) this.#caches.closeAll();
       if (clock.nowMs() > this.#stoppedAtMs) continue;

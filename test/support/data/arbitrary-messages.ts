@@ -1,5 +1,5 @@
 /** Any message that one node may send to another, for property tests. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { PeerMessage } from "#core/contracts/protocol/messages.ts";
 import type { Entry } from "#core/entries/formats/entry.ts";
 import { QUORUM_KEY, quorumToValue } from "#core/entries/group/quorum-entry.ts";

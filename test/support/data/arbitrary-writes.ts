@@ -1,5 +1,5 @@
 /** Writes of every type, with and without the optional fields of the header. */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { Write } from "#core/entries/formats/entry.ts";
 import type { PresentValue } from "#core/entries/formats/value.ts";
 

@@ -66,7 +66,7 @@ export type Shape = keyof typeof SHAPES;
 /** Commands whose arguments have about this many bytes. */
 export function commandsFor(shape: Shape, bytes: number): Command[] {
   const commands: Command[] = [];
-  for (let left = bytes; left > 0; ) {
+  for (let left = bytes; left > 0;) {
     const command = SHAPES[shape](commands.length);
     commands.push(command);
     left -= command.join("").length;

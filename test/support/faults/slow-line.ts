@@ -66,7 +66,7 @@ export class SlowLine implements Disposable {
     if (waitMs > 0) await Bun.sleep(waitMs);
     try {
       for await (const bytes of from as AsyncIterable<Buffer>) {
-        for (let at = 0; at < bytes.length && !to.destroyed; ) {
+        for (let at = 0; at < bytes.length && !to.destroyed;) {
           const slice = bytes.subarray(at, at + (this.bytesPerSecond * SLICE_MS) / 1_000);
           at += slice.length;
           await this.#take(lane, slice.length);

@@ -1,6 +1,6 @@
 /** Compares the heap with a sorted array. */
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { DeadlineHeap } from "#base/structures/deadline-heap.ts";
 
 const deadline = fc.oneof(fc.nat(20), fc.double({ min: 0, noNaN: true }));
@@ -8,7 +8,7 @@ const deadline = fc.oneof(fc.nat(20), fc.double({ min: 0, noNaN: true }));
 const step = fc.option(deadline, { freq: 3, nil: undefined });
 
 describe("a deadline heap", () => {
-  test("returns items in sorted order, however pushes and pops alternate", () => {
+  test("returns items in sorted order, however pushes and pops alternate", async () => {
     const steps = fc.array(step, { maxLength: 300, size: "max" });
     const property = fc.property(steps, (taken) => {
       const heap = new DeadlineHeap<{ deadline: number }>();
@@ -24,7 +24,7 @@ describe("a deadline heap", () => {
         expect(heap.earliest).toBe(Math.min(...slow));
       }
     });
-    fc.assert(property, { numRuns: 300 });
+    await fc.assert(property, { numRuns: 300 });
   });
 
   test("loses no item when deadlines are equal", () => {

@@ -1,6 +1,6 @@
 /** Glob patterns. `test/redis/replies.test.ts` also compares short ones with a real Redis. */
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { compileGlob } from "#base/keyspace/glob.ts";
 
 test.each([
@@ -18,13 +18,13 @@ test.each([
   expect([match, other].map(compileGlob(pattern))).toEqual([true, false]);
 });
 
-test("long patterns match as the equivalent regular expression does", () => {
+test("long patterns match as the equivalent regular expression does", async () => {
   const chunk = fc.string({
     unit: fc.constantFrom("a", "a", "a", "?"),
     maxLength: 70,
     size: "max",
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(chunk, { maxLength: 3 }), fc.nat(3), fc.nat(200), (chunks, gap, flip) => {
       const pattern = chunks.join("*");
       const near = chunks.join("b".repeat(gap)).replaceAll("?", "b");

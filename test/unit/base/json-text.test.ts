@@ -1,5 +1,5 @@
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import {
   findUnkeepable,
   isKeptByDouble,
@@ -53,14 +53,14 @@ describe("a number is accepted if parsing it as a double preserves its value", (
     test(`${literal.slice(0, 40)} is refused`, () => expect(isKeptByDouble(literal)).toBe(false));
   }
 
-  test("every double is accepted as JSON prints it", () => {
+  test("every double is accepted as JSON prints it", async () => {
     const doubles = fc.double({ noNaN: true, noDefaultInfinity: true });
-    fc.assert(fc.property(doubles, (number) => isKeptByDouble(JSON.stringify(number))));
+    await fc.assert(fc.property(doubles, (number) => isKeptByDouble(JSON.stringify(number))));
   });
 
-  test("an integer is accepted exactly when it survives a round trip through a double", () => {
+  test("an integer is accepted exactly when it survives a round trip through a double", async () => {
     const wholes = fc.bigInt({ min: -(2n ** 70n), max: 2n ** 70n });
-    forAll(100, [wholes], (whole) => {
+    await forAll(100, [wholes], (whole) => {
       const double = Number(whole);
       const survives = BigInt(double) === whole || String(double) === String(whole);
       expect(isKeptByDouble(String(whole))).toBe(survives);
@@ -96,8 +96,8 @@ describe("a value's JSON text", () => {
     expect(findUnkeepable(wide)).toBeUndefined();
   });
 
-  test("is never refused if its numbers are doubles and it is not too deep", () => {
-    forAll(100, [fc.json({ maxDepth: 5 })], (text) => {
+  test("is never refused if its numbers are doubles and it is not too deep", async () => {
+    await forAll(100, [fc.json({ maxDepth: 5 })], (text) => {
       expect(findUnkeepable(text)).toBeUndefined();
     });
   });
@@ -118,10 +118,10 @@ describe("the members of an object", () => {
     expect([...memberTexts('{"a":1,"a":2}')]).toEqual([["a", "2"]]);
   });
 
-  test("parse to the same values as the whole object", () => {
+  test("parse to the same values as the whole object", async () => {
     const objects = fc.dictionary(fc.string({ unit: "binary" }), fc.jsonValue({ maxDepth: 2 }));
     const spaces = fc.constantFrom(0, 1, "\t", 4);
-    forAll(100, [objects, spaces], (object, space) => {
+    await forAll(100, [objects, spaces], (object, space) => {
       const text = JSON.stringify(object, null, space);
       const parsed = JSON.parse(text) as Record<string, unknown>;
       const members = memberTexts(text);

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { randomBelow, systemRandom } from "#base/random.ts";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 
@@ -9,13 +9,13 @@ const draw = (seed: number, count: number) => {
 };
 
 describe("a seeded random generator", () => {
-  test("gives the same numbers for the same seed, and different ones for another", () => {
+  test("gives the same numbers for the same seed, and different ones for another", async () => {
     const seeds = fc.integer({ min: 0, max: 2 ** 32 - 2 });
     const property = fc.property(seeds, (seed) => {
       expect(draw(seed, 20)).toEqual(draw(seed, 20));
       expect(draw(seed, 20)).not.toEqual(draw(seed + 1, 20));
     });
-    fc.assert(property);
+    await fc.assert(property);
   });
 
   test("is the same on every machine", () => {

@@ -221,7 +221,7 @@ export class Cleanup {
     let handled = 0;
     let bytes = 0;
     const hasRoom = () => handled < limit && bytes <= reclaimBytesMax;
-    for (let next = this.#orphans[0]; hasRoom() && this.#isSettled(next); ) {
+    for (let next = this.#orphans[0]; hasRoom() && this.#isSettled(next);) {
       const prefix = prefixOf(next.id);
       const [start, end] = [collections.rank(prefix), collections.rank(prefix + AFTER_ALL)];
       let rank = start;

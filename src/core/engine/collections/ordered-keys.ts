@@ -17,7 +17,7 @@ export class OrderedKeys extends PendingOrder<string> {
    * hides have a rank too, but are left out.
    */
   *slice(start: number, end = this.size): Generator<string> {
-    for (let rank = start; rank < end; ) {
+    for (let rank = start; rank < end;) {
       const found = this.find(rank);
       const hidden = typeof found === "number" ? this.#ranks.hiddenFrom(found) : 0;
       rank = hidden > 0 ? Math.min(rank + hidden, this.unchangedEnd) : rank + 1;

@@ -133,7 +133,7 @@ export class Hash extends Collection {
     const expiries = this.expiries();
     const ranks: number[] = [];
     const taken = new Set<number>();
-    for (let misses = 0; ranks.length < Math.abs(count); ) {
+    for (let misses = 0; ranks.length < Math.abs(count);) {
       const rank = Math.floor(Math.random() * length);
       if (!taken.has(rank) && !this.view.hasExpired({ expiresAtMs: expiries.expiryAt(rank) })) {
         ranks.push(rank);

@@ -68,7 +68,7 @@ export class List extends Collection {
   #search(value: string, from: End, start: number, end: number): number {
     const { length } = this;
     const search = { value, from };
-    for (let step = start; step < end; ) {
+    for (let step = start; step < end;) {
       const passed = this.passed(from === "first" ? step : length - 1 - step, search, end - step);
       if (passed === 0) return step;
       step += passed;

@@ -71,8 +71,10 @@ export interface Weighting {
  */
 const AGGREGATES = {
   sum: (total: number, score: number) => zeroIfNaN(total + score),
+  // biome-ignore-start lint/complexity/useMathMinMax: as in Redis, a NaN score is skipped.
   min: (total: number, score: number) => (score < total ? score : total),
   max: (total: number, score: number) => (score > total ? score : total),
+  // biome-ignore-end lint/complexity/useMathMinMax: see above.
 };
 
 /** Returns the union in no particular order, as do the intersection and difference below. */

@@ -161,7 +161,7 @@ export class PackedMembers {
    * followed by a name.
    */
   rank(position: string): number {
-    for (this.#rewind(); this.#next() && this.#isBefore(position); );
+    for (this.#rewind(); this.#next() && this.#isBefore(position););
     return this.#rank;
   }
 
@@ -180,7 +180,7 @@ export class PackedMembers {
    */
   earliestMs(atLeastMs = 0): number | undefined {
     let earliestMs = Infinity;
-    for (this.#rewind(); earliestMs > atLeastMs && this.#next(); ) {
+    for (this.#rewind(); earliestMs > atLeastMs && this.#next();) {
       earliestMs = Math.min(earliestMs, this.#expiresAtMs() ?? Infinity);
     }
     return earliestMs < Infinity ? earliestMs : undefined;
@@ -202,7 +202,7 @@ export class PackedMembers {
 
   all(): CollectionMember[] {
     const members: CollectionMember[] = [];
-    for (this.#rewind(); this.#next(); ) members.push(this.at(this.#rank));
+    for (this.#rewind(); this.#next();) members.push(this.at(this.#rank));
     return members;
   }
 

@@ -125,7 +125,7 @@ export function joinFields(fields: readonly string[]): string {
 
 export function splitFields(value: string): string[] {
   const fields: string[] = [];
-  for (let at = 0; at < value.length; ) {
+  for (let at = 0; at < value.length;) {
     const start = value.indexOf(":", at) + 1;
     at = start + Number(value.slice(at, start - 1));
     fields.push(value.slice(start, at));

@@ -87,7 +87,7 @@ export class Chunks implements Sliced {
   slice(from: number, to: number): string {
     const { chunkBytes } = this;
     const parts: string[] = [];
-    for (let at = from; at < Math.min(to, this.length); ) {
+    for (let at = from; at < Math.min(to, this.length);) {
       const start = at - (at % chunkBytes);
       const end = Math.min(to, this.length, start + chunkBytes);
       if (this.#last?.start !== start) {

@@ -40,7 +40,7 @@ export function toBlock(entries: readonly Entry[]): Uint8Array {
  */
 export function* entriesIn({ buffer, byteOffset, length }: Uint8Array): Generator<Entry> {
   const bytes = textBytesIn(buffer, byteOffset + length).subarray(byteOffset) as TextBytes;
-  for (let at = 0; at < length; ) {
+  for (let at = 0; at < length;) {
     const keyStart = at + HEADER;
     const keyLength = bytes.readUInt32LE(at);
     const bodyEnd = at + bytes.readUInt32LE(at + 4);

@@ -29,7 +29,7 @@ const BOUNDARY = /(?<!\\)\\(?!u[dD][c-fC-F])|(?<=[^\\]{6})[^\x80-\xbf]/g;
  */
 export function piecesOf(text: string): Piece[] {
   const pieces = [{ textAt: 1, at: 0 }];
-  for (let textAt = 1, at = 0; textAt < text.length - 1; ) {
+  for (let textAt = 1, at = 0; textAt < text.length - 1;) {
     BOUNDARY.lastIndex = textAt + PIECE_BYTES;
     const end = BOUNDARY.exec(text)?.index ?? text.length - 1;
     at += decoded(text.slice(textAt, end)).length;

@@ -58,7 +58,7 @@ export function planRepair(replica: Replica, watermark: number): Repair {
  */
 function changedAbove(replica: Replica, watermark: number): Map<string, Version> {
   const changed = new Map<string, Version>();
-  for (let from = watermark; replica.firstAbove(from) !== undefined; ) {
+  for (let from = watermark; replica.firstAbove(from) !== undefined;) {
     const page = replica.above(from, Number.POSITIVE_INFINITY, PAGE_BUDGET);
     for (const { key, value = "", type, epoch, sequence } of page) {
       from = sequence;

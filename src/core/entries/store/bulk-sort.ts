@@ -49,7 +49,7 @@ export function* buildInBulk(index: BulkIndex, highest: number): Generator<undef
 
 /** Sorts the numbers in place. Their records must not change between the steps. */
 export function* sortingByWords(numbers: Int32Array, wordOf: WordOf): Generator<undefined> {
-  for (const sort = new Sort(wordOf, numbers); sort.step(); ) yield;
+  for (const sort = new Sort(wordOf, numbers); sort.step();) yield;
 }
 
 /**
@@ -62,7 +62,7 @@ export function sortStepsFor(count: number, bytes: number): number {
 
 /** Sorts the numbers in place, without yielding. */
 export function sortByWords(numbers: Int32Array, wordOf: WordOf): Int32Array {
-  for (const sort = new Sort(wordOf, numbers); sort.step(); ) madeProgress(STEP);
+  for (const sort = new Sort(wordOf, numbers); sort.step();) madeProgress(STEP);
   return numbers;
 }
 
@@ -112,7 +112,7 @@ class Sort {
 
   /** Sorts for one short step. Returns false once the numbers are sorted. */
   step(): boolean {
-    for (let left = STEP; left > 0 && this.#range !== undefined; ) {
+    for (let left = STEP; left > 0 && this.#range !== undefined;) {
       const range = this.#range;
       const length = range.to - range.from;
       // Charge less for a pass that reads no records, because it is many times faster.

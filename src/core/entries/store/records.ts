@@ -267,7 +267,7 @@ export class Records {
     const ownLength = this.#places.keyLength(number);
     const stored = this.#segments.at(this.#places.segment(number)).bytes;
     const start = this.#places.offset(number) + HEADER;
-    const shorter = ownLength < length ? ownLength : length;
+    const shorter = Math.min(ownLength, length);
     for (let at = from; at < shorter; at++) {
       const order = (stored[start + at] as number) - (bytes[at] as number);
       if (order !== 0) {

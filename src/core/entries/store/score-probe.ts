@@ -50,7 +50,7 @@ export class ScoreProbe {
     let at = 0;
     for (; at < PREFIX_LENGTH; at++) units[at] = bytes[keyStart + at] as number;
     for (; at < NAME_AT; at++) units[at] = bytes[scoreStart + at - PREFIX_LENGTH] as number;
-    for (let next = keyStart + PREFIX_LENGTH + SLOT_LENGTH; next < bodyStart && at < REST_AT; ) {
+    for (let next = keyStart + PREFIX_LENGTH + SLOT_LENGTH; next < bodyStart && at < REST_AT;) {
       const byte = bytes[next++] as number;
       units[at++] = byte > 0x7f ? decoded(byte, bytes[next++] as number) : byte;
     }

@@ -55,7 +55,7 @@ export class IncomingImage {
    */
   continue(bytesMax: number, stage: (block: Uint8Array) => void): "done" | "invalid" | undefined {
     try {
-      for (let worked = 0; this.busy && worked <= bytesMax; ) {
+      for (let worked = 0; this.busy && worked <= bytesMax;) {
         const { done, value: block } = this.#steps.next();
         if (done) return this.replica.newest <= this.upTo ? "done" : "invalid";
         if (block !== undefined) stage(block);

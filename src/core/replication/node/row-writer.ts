@@ -103,7 +103,7 @@ export class RowWriter {
 /** Takes about `bytesMax` of entries from the iterator. The result is empty only at its end. */
 function take(entries: Iterator<Entry | undefined>, bytesMax: number): Entry[] {
   const taken: Entry[] = [];
-  for (let bytes = 0; bytes <= bytesMax; ) {
+  for (let bytes = 0; bytes <= bytesMax;) {
     const { done, value: entry } = entries.next();
     if (done) break;
     if (entry === undefined) continue;

@@ -298,7 +298,7 @@ function describe(keys: number, libraries: number): string {
 function* pagesOf({ old, fork }: Rescue, above: number, upTo: number): Generator<Entry[]> {
   const { replica, epoch } = old;
   const deleteOf = lostFlushIn(old, fork.last, upTo);
-  for (let from = deleteOf === undefined ? above : 0; from < upTo; ) {
+  for (let from = deleteOf === undefined ? above : 0; from < upTo;) {
     const page = replica.above(from, upTo, PAGE_BUDGET);
     const last = page.at(-1);
     if (last === undefined) return;

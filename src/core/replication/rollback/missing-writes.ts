@@ -132,7 +132,7 @@ function* membersOf(id: string, replica: Replica, ends?: Ends): Generator<Collec
   const tail = chunkOf(ends?.tail).all();
   const prefix = prefixOf(id);
   const type = typeOfId(id);
-  for (let from = prefix; ; ) {
+  for (let from = prefix; ;) {
     const { collections } = replica;
     const rank = collections.rank(from);
     if (rank >= collections.rank(prefix + AFTER_ALL)) return yield* tail;

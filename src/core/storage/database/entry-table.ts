@@ -103,7 +103,7 @@ export class EntryTable {
 
   /** Yields all entries on a side. Throws DamagedRow if one fails its checksum. */
   *entries(side: number): Generator<Entry> {
-    for (let after: string | null = null; ; ) {
+    for (let after: string | null = null; ;) {
       const page = this.page(side, after, PAGE_BYTES, true);
       const last = page.at(-1);
       if (last === undefined) return;

@@ -53,7 +53,7 @@ export function* checkpointSteps(
       yield { side, keys: [], weight };
     }
     yield { side, keys: [], weight: weightLeft };
-    for (let at = 0; at < size; ) {
+    for (let at = 0; at < size;) {
       const keys = firstKeys(rows, numbers.subarray(at), scale());
       at += keys.length;
       yield { side, keys, weight: keys.length };
@@ -73,7 +73,7 @@ function firstKeys(rows: BacklogRows, numbers: Int32Array, scale: number): strin
   const count = Math.min(numbers.length, scale * STEP_KEYS);
   const keys: string[] = [];
   records.prefetch(numbers, 0, count);
-  for (let bytes = 0; keys.length < count && bytes < scale * STEP_BYTES; ) {
+  for (let bytes = 0; keys.length < count && bytes < scale * STEP_BYTES;) {
     const number = numbers[keys.length] as number;
     const entry = rows.entryAt(number);
     keys.push(records.key(number));

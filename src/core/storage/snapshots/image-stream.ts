@@ -32,7 +32,7 @@ export class FrameWriter implements ImageWriter {
 
   block({ buffer, byteOffset, byteLength }: ArrayBufferView): void {
     const bytes = Buffer.from(buffer, byteOffset, byteLength);
-    for (let done = 0; done < byteLength; ) {
+    for (let done = 0; done < byteLength;) {
       if (this.#at === DATA_BYTES) this.endFrame();
       const copied = bytes.copy(this.#frame, this.#at, done, done + DATA_BYTES - this.#at);
       this.#at += copied;
@@ -72,7 +72,7 @@ export class FrameReader implements ImageReader {
 
   fill<T extends ArrayBufferView>(block: T): T {
     const bytes = new Uint8Array(block.buffer, block.byteOffset, block.byteLength);
-    for (let done = 0; done < bytes.length; ) {
+    for (let done = 0; done < bytes.length;) {
       if (this.#at === DATA_BYTES) this.#nextFrame();
       const copied = this.#frame.copy(bytes, done, this.#at, DATA_BYTES);
       this.#at += copied;

@@ -228,7 +228,7 @@ export function* readSnapshotFile(
   const { name, bytes, checksum: last } = file;
   let checksum = 0;
   let lastBlock = 0;
-  for (let at = 0; at < bytes; ) {
+  for (let at = 0; at < bytes;) {
     const header = Buffer.from(directory.read(name, at, HEADER_BYTES));
     const length = header.readUInt32LE(4);
     if (at + paddedLength(length) > bytes) throw directory.damaged(name);

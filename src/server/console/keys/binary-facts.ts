@@ -28,7 +28,7 @@ function cardinalityOf(bytes: Uint8Array): number | undefined {
   for (let bit = 0; start === "HYLL\0" && bit < 8 * body.length; bit += 6) {
     add(((byte(bit >> 3) | (byte((bit >> 3) + 1) << 8)) >> (bit & 7)) & 63, 1);
   }
-  for (let at = 0; start === "HYLL\x01" && at < body.length; ) {
+  for (let at = 0; start === "HYLL\x01" && at < body.length;) {
     const code = byte(at++);
     if (code >= 0x80) add(((code >> 2) & 31) + 1, (code & 3) + 1);
     else add(0, (code < 0x40 ? code : ((code & 63) << 8) + byte(at++)) + 1);

@@ -59,7 +59,7 @@ export function usePage(key: string, version: string, partQuery: string, paging:
     if (isReversed !== isFromEnd) query.set("reverse", "true");
     async function run(signal: AbortSignal) {
       const members: Member[] = [];
-      for (let after = cursors.at(-1); ; ) {
+      for (let after = cursors.at(-1); ;) {
         const range = `limit=${PAGE_MEMBERS - members.length}${after ? `&after=${after}` : ""}`;
         const reply = await ask({ path: pathOfKey(reads, key, `${query}&${range}`), signal });
         if (signal.aborted) return;

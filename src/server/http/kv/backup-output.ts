@@ -76,7 +76,7 @@ export class BackupOutput {
 
 /** Returns the last offset in these lines at which a restore ignores a keep-alive space. */
 function lastGapIn(lines: string): number | undefined {
-  for (let end = lines.length - 1; end > 0; ) {
+  for (let end = lines.length - 1; end > 0;) {
     const start = lines.lastIndexOf("\n", end - 1) + 1;
     const line = lines.slice(start, end);
     // In a member's line, use the position after the first colon, because a restore checks the

@@ -7,7 +7,7 @@ export const LZF_RATIO_MAX = 88;
 export function decompress(input: Buffer, size: number): Buffer | undefined {
   const output = Buffer.allocUnsafe(size);
   let to = 0;
-  for (let at = 0; at < input.length; ) {
+  for (let at = 0; at < input.length;) {
     const control = input[at++] as number;
     if (control < 32) {
       const end = at + control + 1;
@@ -80,7 +80,7 @@ export class Compressor {
     const shift = this.#end - start < SHORT_BYTES ? STRIDE.shift - 1 : STRIDE.shift;
     let done = from;
     let misses = 0;
-    for (let at = from; at + WORD <= to; ) {
+    for (let at = from; at + WORD <= to;) {
       const word = input.getInt32(at, true);
       const hash = hashOf(word);
       const distance = at - (lastSeen[hash] as number);
@@ -126,7 +126,7 @@ export class Compressor {
       this.size = size + 1 + to - from;
       return;
     }
-    for (let at = from; at < to; ) {
+    for (let at = from; at < to;) {
       const end = Math.min(to, at + LITERALS_MAX);
       output.setUint8(size++, end - at - 1);
       for (; at + WORD <= end; at += WORD, size += WORD)

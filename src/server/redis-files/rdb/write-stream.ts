@@ -80,6 +80,7 @@ export class StreamWriter {
     const { lastId = NO_ID, maxDeletedId = NO_ID, entriesAdded = 0 } = history ?? {};
     const added = Math.max(entriesAdded, this.#size);
     output.length(this.#size);
+    // biome-ignore lint/complexity/useMathMinMax: the IDs are strings.
     writeId(output, idOfName(lastId > this.#lastId ? lastId : this.#lastId));
     if (hasCounters) {
       writeId(output, idOfName(this.#firstId ?? NO_ID));

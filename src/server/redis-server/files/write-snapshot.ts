@@ -87,7 +87,7 @@ async function writeAll(files: readonly FileHandle[], chunks: Buffer[], position
   const bytes = Buffer.concat(chunks);
   for (const file of files) {
     // On a nearly full disk, a write may be partial, and only the next one reports the error.
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       at += (await file.write(bytes, at, bytes.length - at, position + at)).bytesWritten;
     }
   }

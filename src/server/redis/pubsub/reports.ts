@@ -93,7 +93,7 @@ export function decodeReport(payload: readonly string[]): Report | undefined {
 }
 
 function* subscriptionsIn(words: readonly string[]): Generator<Subscription> {
-  for (let at = 0; at < words.length; ) {
+  for (let at = 0; at < words.length;) {
     const [kind, name = "", length] = words.slice(at, at + 3);
     const audience: [string, number][] = [];
     for (at += 3; audience.length < Number(length) && at < words.length; at += 2) {

@@ -117,7 +117,7 @@ export class Registers {
     ENCODED.write("HYLL\x01");
     ENCODED[HEADER.staleAt] = STALE;
     let at = HEADER.bytes;
-    for (let index = 0; index < REGISTERS && !this.#isDense; ) {
+    for (let index = 0; index < REGISTERS && !this.#isDense;) {
       const start = index++;
       const rank = ranks[start] as number;
       const end = rank === 0 ? REGISTERS : Math.min(REGISTERS, start + 4);

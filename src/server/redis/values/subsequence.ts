@@ -17,7 +17,7 @@ export function commonRuns(one: string, other: string): LcsMatch[] {
   const width = Math.ceil(other.length / 8);
   const table = tableOf(one, other, width);
   const runs: LcsMatch[] = [];
-  for (let row = one.length - 1, column = other.length - 1; row >= 0 && column >= 0; ) {
+  for (let row = one.length - 1, column = other.length - 1; row >= 0 && column >= 0;) {
     const end = row;
     for (; row >= 0 && one.charCodeAt(row) === other.charCodeAt(column); row--) column -= 1;
     if (row < end) runs.push({ starts: [row + 1, column + 1], length: end - row });

@@ -71,7 +71,7 @@ async function get(key: string, options: GetOptions): Promise<void> {
   const client = clientOf(options);
   const { level, limit, keyEncoding } = options;
   onClosedOutput("fail");
-  for (let { after } = options; ; ) {
+  for (let { after } = options; ;) {
     const path = keyPath(key, { level, limit, after, keyEncoding });
     const reply = await requestAtLeader(client, { path });
     if (options.json) printLine(reply.text.trim());

@@ -73,7 +73,7 @@ export class ByteFile implements Disposable {
 
   /** No chunk ends within a UTF-8 character, or between CR and LF. */
   *chunks({ start = 0, end = this.size } = {}): Generator<Buffer> {
-    for (let at = start; at < end; ) {
+    for (let at = start; at < end;) {
       const bytes = this.bytes(at, Math.min(end, at + CHUNK_BYTES + 3));
       if (bytes.length === 0) return;
       let length = CHUNK_BYTES;

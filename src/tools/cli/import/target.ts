@@ -66,7 +66,7 @@ export class Target {
 
   /** Yields all keys of the selected database without their values, in pages that are not empty. */
   async *pages(): AsyncGenerator<readonly ListedKey[]> {
-    for (let after: string | null | undefined; after !== null; ) {
+    for (let after: string | null | undefined; after !== null;) {
       const path = pathWith("/kv", { limit: 1_000, values: false, after });
       const { items, next }: Listing = await this.atLeader((node) => node.get(path));
       if (items.length > 0) yield items;

@@ -30,7 +30,7 @@ const PAUSE_MS = 250;
 /** Checks until the verdict is final or the time is up, and returns the last verdict. */
 export async function awaitSpare(client: NodeClient, waitMs: number): Promise<Verdict> {
   const endMs = performance.now() + waitMs;
-  for (let noted = ""; ; ) {
+  for (let noted = ""; ;) {
     const verdict = await checkSpare(client).catch(verdictOfFailure);
     const leftMs = endMs - performance.now();
     if (!verdict.mayChange || leftMs <= 0) return verdict;

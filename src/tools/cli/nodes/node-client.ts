@@ -146,7 +146,7 @@ export class NodeClient {
   ): Promise<T> {
     const { method, db = selectedDatabase(), signal } = request;
     const { timeoutMs } = this;
-    for (const failures = new Map<string, CommandError>(); ; ) {
+    for (const failures = new Map<string, CommandError>(); ;) {
       const url = await this.connect(signal, failures);
       const send: Send = (path, options) => transport().send(url + inDatabase(path, db), options);
       try {
@@ -197,7 +197,7 @@ export async function* listPages(
   query: Query,
   db = selectedDatabase(),
 ): AsyncGenerator<Reply> {
-  for (let { after } = query; ; ) {
+  for (let { after } = query; ;) {
     const path = pathWith("/kv", { ...query, after });
     const reply = await requestKeys(client, { path, db, isLong: true });
     if (!reply.ok) throw refusal(reply);

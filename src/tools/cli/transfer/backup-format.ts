@@ -195,7 +195,7 @@ export class BackupCheck {
   }
 
   #count(lines: Buffer): void {
-    for (let start = 0; start < lines.length; ) {
+    for (let start = 0; start < lines.length;) {
       const end = lines.indexOf(LINE_FEED, start);
       const isReset = end - start === RESET.length && RESET_LINE.equals(lines.subarray(start, end));
       this.#seen.lines += 1;

@@ -86,7 +86,7 @@ export async function appendTemporary(fd: number | undefined, bytes: Uint8Array)
 }
 
 async function* chunksOf(fd: number): AsyncGenerator<Uint8Array> {
-  for (let position = 0; ; ) {
+  for (let position = 0; ;) {
     const buffer = Buffer.allocUnsafe(CHUNK_BYTES);
     const { bytesRead } = await readSome(fd, buffer, 0, CHUNK_BYTES, position);
     if (bytesRead === 0) return;

@@ -147,7 +147,7 @@ async function readCollection(
   const key = keyIn(memberTexts(item));
   const { type } = JSON.parse(item) as { type: Contents["type"] };
   const members: string[] = [];
-  for (let after: string | undefined; ; ) {
+  for (let after: string | undefined; ;) {
     const path = pathOfListed(key, { limit: 1000, after, level });
     const reply = await requestKeys(client, { path, isLong: true });
     if (reply.status === 404) return undefined;
@@ -172,7 +172,7 @@ async function readCollection(
  */
 async function* readGroups(client: NodeClient, key: string, level: Level): AsyncGenerator<object> {
   async function* rows(part: string, groupBase64?: string) {
-    for (let after: string | null | undefined; after !== null; ) {
+    for (let after: string | null | undefined; after !== null;) {
       const path = pathOfListed(key, { part, groupBase64, limit: 1000, after, level });
       const reply = await requestKeys(client, { path });
       if (reply.status === 404) return;

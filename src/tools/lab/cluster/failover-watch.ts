@@ -70,7 +70,7 @@ export class FailoverWatch {
     const startedAtMs = performance.now();
     const done = new AbortController();
     let outage = "";
-    for (let tries = 0; !done.signal.aborted && !this.#running.stopping; ) {
+    for (let tries = 0; !done.signal.aborted && !this.#running.stopping;) {
       const others = this.#running.workers.filter(({ plan }) => plan.id !== leader);
       const via = others.find(({ running, frozen }) => running && !frozen)?.plan;
       if (via !== undefined) {

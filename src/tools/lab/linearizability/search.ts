@@ -94,7 +94,7 @@ class Search {
 
   run(stepsMax: number): SearchResult {
     const places: Place[] = [this.#nextPlace()];
-    for (let steps = 0; this.#requiredLeft > 0; ) {
+    for (let steps = 0; this.#requiredLeft > 0;) {
       const place = places.at(-1);
       if (place === undefined) {
         const [longest, stuck] = [this.#name(this.#longest), this.#name(this.#stuck ?? [])];

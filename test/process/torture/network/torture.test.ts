@@ -64,7 +64,7 @@ for (const signal of ["SIGINT", "SIGKILL"] as const) {
     const child = run("--rounds", "9");
     const errors = child.stderr.getReader();
     const decoder = new TextDecoder();
-    for (let text = ""; !text.includes("round 1"); ) {
+    for (let text = ""; !text.includes("round 1");) {
       const { value, done } = await errors.read();
       if (done) throw new Error(`the run exited unexpectedly: ${text}`);
       text += decoder.decode(value);

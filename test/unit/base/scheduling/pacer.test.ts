@@ -179,7 +179,7 @@ test("a piece that continues in a microtask gets its share beside a busy task", 
   scene.task("expiry", "adaptive", 20);
   // As a backup's scan does, it asks again once it has been woken.
   async function readPages(): Promise<number> {
-    for (let pages = 0; pages < 40; ) {
+    for (let pages = 0; pages < 40;) {
       const { promise, resolve } = Promise.withResolvers<void>();
       if (pacer.shared.admits(resolve, "adaptive")) {
         clock.spend(ITEM_MS);

@@ -3,7 +3,7 @@
  * once the faults end.
  */
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { forAll } from "../../../support/runner/for-all.ts";
 import { byTier } from "../../../support/runner/tier.ts";
 import { ModelWorld, WORLD_STEPS, type WorldStep } from "./model-world.ts";
@@ -36,8 +36,8 @@ describe("plan", () => {
     [5, 3],
     [5, 1],
   ] as const) {
-    test(`${workers} workers, WRITE_QUORUM ${writeQuorum}: is safe and converges`, () => {
-      forAll(byTier({ quick: 12, all: 50 }), [steps], (played) => {
+    test(`${workers} workers, WRITE_QUORUM ${writeQuorum}: is safe and converges`, async () => {
+      await forAll(byTier({ quick: 12, all: 50 }), [steps], (played) => {
         const world = new ModelWorld({ workers, partitions: 4, writeQuorum });
         for (let rounds = 0; rounds < 6; rounds++) {
           world.round();

@@ -1,6 +1,6 @@
 /** Large strings in chunks, at one leader. test/redis/collections has them on real nodes. */
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { toByteString } from "#base/encoding/utf8.ts";
 import { putAgain, StringValue } from "#core/engine/types/strings.ts";
 import type { Item, View } from "#core/engine/view.ts";
@@ -151,7 +151,7 @@ test("a lost write is saved as its value, and as a string if JSON has lost a chu
   expect(saved().value).toBe(TEXT.slice(CHUNK_BYTES).padStart(TEXT.length, "\0"));
 });
 
-test("any part of a JSON string is read as the whole would be", () => {
+test("any part of a JSON string is read as the whole would be", async () => {
   const token = fc.constantFrom(
     ..."x|é|😀|\\n|\\\\|\\\\u|\\u00e9|\\ud83d\\ude00|\\udc00".split("|"),
   );
@@ -163,7 +163,7 @@ test("any part of a JSON string is read as the whole would be", () => {
     expect(contents.length).toBe(whole.length);
     expect(contents.slice(from, from + count)).toBe(whole.slice(from, from + count));
   });
-  fc.assert(property);
+  await fc.assert(property);
 });
 
 test("the chunk of a replaced string is deleted without waiting for the next tick", async () => {

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { bytesOf, toJson } from "#core/entries/formats/value.ts";
 import { ManualLeader } from "./manual-leader.ts";
 
@@ -10,7 +10,7 @@ const int64 = fc.oneof(
 );
 
 test("an increment is exact in 64 bits, and beyond 2^53 reads as a JSON string", async () => {
-  const property = fc.asyncProperty(int64, int64, async (start, by) => {
+  const property = fc.property(int64, int64, async (start, by) => {
     const leader = new ManualLeader();
     void leader.redis({ do: "put", key: "n", value: String(start), type: "string" });
     const answer = leader.redis({ do: "increment", key: "n", by: String(by) });

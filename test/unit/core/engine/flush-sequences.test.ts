@@ -3,7 +3,7 @@
  * keys were, and whenever those keys or their fields expire.
  */
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { GroupLeader } from "#core/replication/leader/group-leader.ts";
 import { Changes, ITEM } from "#server/redis/tracking/changes.ts";
 import { cases } from "../../../support/runner/tier.ts";
@@ -90,7 +90,7 @@ async function run({ oldKeys, steps, stallMs }: Sequence) {
 }
 
 test("commands after a flush behave as in an empty group", async () => {
-  const property = fc.asyncProperty(sequence, async (withOldKeys) => {
+  const property = fc.property(sequence, async (withOldKeys) => {
     const actual = await run(withOldKeys);
     const expected = await run({ ...withOldKeys, oldKeys: [] });
     expect(actual.seen).toEqual(expected.seen);

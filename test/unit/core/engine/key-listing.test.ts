@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { storedKey } from "#core/entries/keys/databases.ts";
 import { covers, INTERNAL_PREFIX } from "#core/entries/keys/internal-keys.ts";
 import { compareKeys } from "#core/entries/keys/key-order.ts";
@@ -11,7 +11,7 @@ const PREFIXES = ["", "\0", "a", storedKey(1, ""), storedKey(1, "a")];
 const step = fc.tuple(fc.constantFrom(...KEYS), fc.boolean(), fc.constantFrom(...PREFIXES));
 
 test("a listing shows the stored keys with the request's own writes", async () => {
-  const property = fc.asyncProperty(fc.array(fc.array(step)), async (requests) => {
+  const property = fc.property(fc.array(fc.array(step)), async (requests) => {
     const [leader, model] = [new ViewLeader(), new Set<string>()];
     for (const steps of requests) {
       await leader.run(KEYS, (view) => {

@@ -1,6 +1,6 @@
 /** However repeated requests are placed, every ticket gets its turn, and exactly once. */
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { KeyQueues, type Ticket } from "#core/engine/key-queues.ts";
 import type { Request } from "#core/engine/request.ts";
 import { forAll } from "../../../support/runner/for-all.ts";
@@ -9,8 +9,8 @@ const keys = fc.array(fc.constantFrom(..."abcde"), { minLength: 1, maxLength: 4 
 /** A number runs one of the tickets that are first everywhere. */
 const step = fc.oneof(fc.nat(), fc.tuple(keys, fc.boolean()), fc.tuple(keys, fc.boolean()));
 
-test("tickets never wait for each other in a circle", () => {
-  forAll(500, [fc.array(step, { size: "medium" })], (steps) => {
+test("tickets never wait for each other in a circle", async () => {
+  await forAll(500, [fc.array(step, { size: "medium" })], (steps) => {
     const queues = new KeyQueues();
     const first: Ticket[] = [];
     function run(at: number): void {

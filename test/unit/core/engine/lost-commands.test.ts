@@ -1,6 +1,6 @@
 /** After an election that lost writes, a replica may hold any subset of the leader's batches. */
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { Entry } from "#core/entries/formats/entry.ts";
 import { Replica } from "#core/entries/replica.ts";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
@@ -49,7 +49,7 @@ test.each(Object.entries({ HASHES, LISTS, LONG_LISTS, SETS, SORTED_SETS, STREAMS
     let kept: Entry[] = [];
     for (let election = 0; election < cases(20); election++) {
       const leader = leaderOf(kept);
-      for (const one of fc.sample(any, { seed: SEED + election, numRuns: 60 })) {
+      for (const one of await fc.sample(any, { seed: SEED + election, numRuns: 60 })) {
         expect(await ask(leader, one)).toEndWith("\r\n");
         leader.tick();
       }

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { ByteReader, ByteWriter, type Codec, FrameError } from "#base/encoding/codec.ts";
 import { toFingerprintForm } from "#core/contracts/requests/fingerprint-form.ts";
 import type { Operation } from "#core/contracts/requests/operations.ts";
@@ -119,7 +119,7 @@ test("a stream's history keeps its stored spelling in a fingerprint", () => {
 test("a damaged transaction is either rejected as a frame, or runs without a fault", async () => {
   const intact = encode(TRANSACTION, { ...TRANSACTION_EXAMPLE, conditions: [] });
   const damage = fc.array(fc.tuple(fc.nat(intact.length - 1), fc.nat(255)), { maxLength: 3 });
-  const property = fc.asyncProperty(damage, async (changes) => {
+  const property = fc.property(damage, async (changes) => {
     const bytes = Buffer.from(intact);
     for (const [at, byte] of changes) bytes[at] = byte;
     const leader = new ManualLeader();

@@ -1,6 +1,6 @@
 /** The write quorum as a replicated entry: the two steps of a change, and the entry's contents. */
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import {
   isStable,
   jointQuorum,
@@ -43,9 +43,9 @@ describe("the first step of a change", () => {
     expect(jointQuorum(from, target, assumed)).toEqual(joint);
   });
 
-  test("never lets a write use a lower quorum than an election assumes, for any changes", () => {
+  test("never lets a write use a lower quorum than an election assumes, for any changes", async () => {
     const targets = fc.array(fc.nat(6), { minLength: 1, maxLength: 8 });
-    forAll(100, [fc.nat(6), targets], (first, wanted) => {
+    await forAll(100, [fc.nat(6), targets], (first, wanted) => {
       let quorum = stableQuorum(first);
       for (const target of wanted) {
         quorum = jointQuorum(quorum, target, first);
@@ -62,8 +62,8 @@ describe("the first step of a change", () => {
 describe("the quorum entry", () => {
   const counts = fc.record({ writes: fc.nat(30), elections: fc.nat(30), target: fc.nat(30) });
 
-  test("survives a round trip", () => {
-    forAll(100, [counts], (quorum) => {
+  test("survives a round trip", async () => {
+    await forAll(100, [counts], (quorum) => {
       const entry = { key: QUORUM_KEY, value: quorumToValue(quorum), epoch: 1, sequence: 1 };
       expect(quorumOf(entry, 9)).toEqual(quorum);
     });

@@ -1,6 +1,6 @@
 /** Compares the replica with a simple model that searches for the newest entry of each key. */
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { runAtOnce } from "#base/scheduling/time-slice.ts";
 import type { Entry } from "#core/entries/formats/entry.ts";
 import { compareVersions } from "#core/entries/formats/version.ts";
@@ -65,8 +65,8 @@ const byBytes = (a: Entry, b: Entry) => Buffer.compare(Buffer.from(a.key), Buffe
 const bySequence = (a: Entry, b: Entry) => a.sequence - b.sequence;
 
 describe("a replica", () => {
-  test("reaches the same state for any order of entries, with or without duplicates", () => {
-    forAll(cases(500), [arrivals], ({ entries, one, other }) => {
+  test("reaches the same state for any order of entries, with or without duplicates", async () => {
+    await forAll(cases(500), [arrivals], ({ entries, one, other }) => {
       const replica = replicaOf(one);
       const should = newest(entries);
       for (const key of KEYS) {
@@ -81,8 +81,8 @@ describe("a replica", () => {
     });
   });
 
-  test("reports whether each entry was newer", () => {
-    forAll(cases(200), [arrivals], ({ one }) => {
+  test("reports whether each entry was newer", async () => {
+    await forAll(cases(200), [arrivals], ({ one }) => {
       const replica = new Replica();
       for (const entry of one) {
         const before = replica.get(entry.key);
@@ -93,13 +93,13 @@ describe("a replica", () => {
     });
   });
 
-  test("lists the keys that have a value, in order and page by page", () => {
+  test("lists the keys that have a value, in order and page by page", async () => {
     const where = fc.record({
       prefix: fc.constantFrom("", "a", "a/", "😀", "none"),
       after: fc.option(fc.constantFrom(...KEYS, "", "a0", "zz")),
       limit: fc.integer({ min: 1, max: 12 }),
     });
-    forAll(cases(1_000), [arrivals, where], ({ one }, { prefix, after, limit }) => {
+    await forAll(cases(1_000), [arrivals, where], ({ one }, { prefix, after, limit }) => {
       const should = newest(one)
         .filter(({ key, value }) => value !== undefined && key.startsWith(prefix))
         .filter(({ key }) => after === null || Buffer.from(key).compare(Buffer.from(after)) > 0)
@@ -109,16 +109,16 @@ describe("a replica", () => {
     });
   });
 
-  test("returns every live entry once", () => {
-    forAll(cases(100), [arrivals], ({ one }) => {
+  test("returns every live entry once", async () => {
+    await forAll(cases(100), [arrivals], ({ one }) => {
       const should = newest(one).filter(({ value }) => value !== undefined);
       expect(liveOf(replicaOf(one).all()).sort(bySequence)).toEqual(should.sort(bySequence));
     });
   });
 
-  test("returns the entries above a sequence number, also after more writes and queries", () => {
+  test("returns the entries above a sequence number, also after more writes and queries", async () => {
     const bounds = fc.tuple(fc.nat(60), fc.nat(70));
-    forAll(cases(500), [arrivals, bounds], ({ one }, [from, upTo]) => {
+    await forAll(cases(500), [arrivals, bounds], ({ one }, [from, upTo]) => {
       const half = one.slice(0, one.length / 2);
       const replica = replicaOf(half);
       const above = (entries: readonly Entry[]) =>
@@ -133,8 +133,8 @@ describe("a replica", () => {
     });
   });
 
-  test("returns those entries in non-empty pages that omit nothing", () => {
-    forAll(cases(200), [arrivals, fc.integer({ min: 1, max: 120 })], ({ one }, budget) => {
+  test("returns those entries in non-empty pages that omit nothing", async () => {
+    await forAll(cases(200), [arrivals, fc.integer({ min: 1, max: 120 })], ({ one }, budget) => {
       const replica = replicaOf(one);
       const pages: Entry[][] = [];
       for (let from = 0; pages.at(-1)?.length !== 0; from = pages.at(-1)?.at(-1)?.sequence ?? 0) {
@@ -144,8 +144,8 @@ describe("a replica", () => {
     });
   });
 
-  test("purges tombstones up to a sequence number, and nothing else", () => {
-    forAll(cases(300), [arrivals, fc.nat(60)], ({ one }, upTo) => {
+  test("purges tombstones up to a sequence number, and nothing else", async () => {
+    await forAll(cases(300), [arrivals, fc.nat(60)], ({ one }, upTo) => {
       const replica = replicaOf(one);
       replica.dropTombstones(upTo);
       const left = newest(one).filter(
@@ -213,13 +213,13 @@ describe("a digest computed in steps", () => {
   const VALUE = JSON.stringify("x".repeat(60_000));
   const KEYS_IN_ALL = 16;
 
-  test("matches the final state, whatever is written in the meantime", () => {
+  test("matches the final state, whatever is written in the meantime", async () => {
     const write = fc.record({
       key: fc.nat(KEYS_IN_ALL).map((at) => `key${at}`),
       what: fc.constantFrom("value", "tombstone", "forget", "drop"),
     });
     const meanwhile = fc.array(fc.array(write, { maxLength: 5 }), { minLength: 1, maxLength: 6 });
-    forAll(cases(40), [meanwhile, fc.boolean()], (rounds, twice) => {
+    await forAll(cases(40), [meanwhile, fc.boolean()], (rounds, twice) => {
       const replica = new Replica();
       let sequence = 0;
       const put = (key: string, value: string | undefined) => {

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { memberFromJson, memberToJson } from "#core/entries/collections/member-json.ts";
 import {
   compareIds,
@@ -19,7 +19,7 @@ const part = fc
 const id = fc.record({ ms: part, sequence: part }, { noNullPrototype: true });
 const numberOf = ({ ms, sequence }: StreamId) => (BigInt(ms) << 64n) + BigInt(sequence);
 
-test("IDs and their names sort and count like 128-bit numbers", () => {
+test("IDs and their names sort and count like 128-bit numbers", async () => {
   const property = fc.property(id, id, (one, other) => {
     const isLess = numberOf(one) < numberOf(other);
     expect(compareIds(one, other) < 0).toBe(isLess);
@@ -27,10 +27,10 @@ test("IDs and their names sort and count like 128-bit numbers", () => {
     const next = nextId(one);
     expect(next === undefined ? 2n ** 128n : numberOf(next)).toBe(numberOf(one) + 1n);
   });
-  fc.assert(property, RUNS);
+  await fc.assert(property, RUNS);
 });
 
-test("an entry survives as a member and as JSON", () => {
+test("an entry survives as a member and as JSON", async () => {
   const bytes = fc.string({ unit: fc.constantFrom("1", ":", "\x00", "\xff") });
   const fields = fc.array(fc.tuple(bytes, bytes), { minLength: 1 }).map((pairs) => pairs.flat());
   const property = fc.property(id, fields, (id, fields) => {
@@ -40,5 +40,5 @@ test("an entry survives as a member and as JSON", () => {
     const expected = compareIds(id, MIN_ID) === 0 ? undefined : member;
     expect(memberFromJson("stream", memberToJson("stream", member))).toEqual(expected);
   });
-  fc.assert(property, RUNS);
+  await fc.assert(property, RUNS);
 });

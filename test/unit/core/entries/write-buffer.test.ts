@@ -1,6 +1,6 @@
 /** No reader of a replica can tell whether an entry is in its buffer or in its store. */
 import { expect, spyOn, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { Entry } from "#core/entries/formats/entry.ts";
 import { IndexedStore } from "#core/entries/indexed-store.ts";
 import { Recent } from "#core/entries/indexes/recent.ts";
@@ -32,8 +32,8 @@ const history = fc
   )
   .map((all) => all.map((each, at): Entry => ({ ...each, epoch: 1, sequence: at + 1 })));
 
-test.each(Object.entries(USES))("%s finds buffered entries", (_, use) => {
-  forAll(100, [history], (entries) => {
+test.each(Object.entries(USES))("%s finds buffered entries", async (_, use) => {
+  await forAll(100, [history], (entries) => {
     const [buffered, emptied] = [new Replica(), new Replica()];
     for (const entry of entries) {
       buffered.apply(entry);

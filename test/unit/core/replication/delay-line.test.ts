@@ -1,6 +1,6 @@
 /** The delay line on a virtual clock, where deadlines are met exactly, and on the real one. */
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { systemClock } from "#base/scheduling/system-clock.ts";
 import { DelayLine } from "#core/replication/leader/delay-line.ts";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
@@ -24,7 +24,7 @@ describe("a delay line on a virtual clock", () => {
       delayMs: fc.double({ min: 0, max: 9, noNaN: true }),
     });
     const holds = fc.array(hold, { maxLength: 40 });
-    const property = fc.asyncProperty(holds, async (all) => {
+    const property = fc.property(holds, async (all) => {
       const { clock, line, handed } = virtualLine();
       const deadlines: number[] = [];
       for (const { waitMs, delayMs } of all) {

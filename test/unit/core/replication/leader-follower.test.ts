@@ -1,6 +1,7 @@
 /** A leader and its followers under random schedules. group-world.ts lists the checks. */
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
+import { runProperty } from "../../../support/runner/for-all.ts";
 import { byTier } from "../../../support/runner/tier.ts";
 import { GroupWorld, type Sabotage } from "./group-world.ts";
 
@@ -75,26 +76,21 @@ function keyOf(pick: number): string {
   return KEYS[pick % KEYS.length] as string;
 }
 
-/** Runs schedules until one fails a check. `sabotage` injects a bug. */
-function explore(runs: number, sabotage: Sabotage = {}, seed?: number) {
-  const property = fc.property(schedule, ({ writeQuorum, steps }) => {
+/** The property that every schedule passes the checks. `sabotage` injects a bug. */
+function guarantees(sabotage: Sabotage = {}) {
+  return fc.property(schedule, ({ writeQuorum, steps }) => {
     const world = new GroupWorld({ followers: FOLLOWERS, writeQuorum, sabotage });
     for (const each of steps) {
       STEPS[each.kind](world, each);
     }
     world.heal();
   });
-  // A seeded search expects a failure, so shrinking it would only cost time.
-  const search = seed === undefined ? {} : { seed, endOnFailure: true };
-  return fc.check(property, { numRuns: runs, ...search });
 }
 
 describe("a leader and its followers", () => {
-  test("keep every guarantee in every schedule, and converge", () => {
-    const found = explore(Number(process.env.SCHEDULES ?? byTier({ quick: 100, all: 300 })));
-    if (found.failed) {
-      throw new Error(fc.defaultReportMessage(found) ?? "a schedule violated a guarantee");
-    }
+  test("keep every guarantee in every schedule, and converge", async () => {
+    const numRuns = Number(process.env.SCHEDULES ?? byTier({ quick: 100, all: 300 }));
+    await fc.assert(guarantees(), { numRuns });
   });
 });
 
@@ -132,8 +128,10 @@ describe("the checks detect", () => {
     ],
   ];
 
-  test.each(faults)("%s", (_, check, sabotage) => {
-    const error = explore(2_000, sabotage, 7).errorInstance;
+  test.each(faults)("%s", async (_, check, sabotage) => {
+    // The search expects a failure, so shrinking it would only cost time.
+    const search = { numRuns: 2_000, seed: 7, endOnFailure: true };
+    const error = (await runProperty(guarantees(sabotage), search)).errorInstance;
     expect(error).toBeInstanceOf(Error);
     expect((error as Error).message).toMatch(check);
   });

@@ -3,7 +3,7 @@
  * lost, replayed, sent in protocol 3 or made up. Starting from real messages keeps most epochs
  * and sequence numbers plausible, so that the receiver gets far enough to act on the others.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { FrameError } from "#base/encoding/codec.ts";
 import type { Random } from "#base/random.ts";
 import {
@@ -18,7 +18,7 @@ import { between, chance, pick } from "../../../simulation/draw.ts";
 import { arbitraryMessage } from "../../../support/data/arbitrary-messages.ts";
 import type { MemoryNetwork } from "../../../support/in-process/memory-network.ts";
 
-const ARBITRARY = fc.sample(arbitraryMessage, 600).filter(isOfGroup);
+const ARBITRARY = (await fc.sample(arbitraryMessage, { numRuns: 600 })).filter(isOfGroup);
 const ANSWERS: GroupMessage[] = ARBITRARY.filter(isAnswer);
 const REQUESTS: GroupMessage[] = ARBITRARY.filter((message) => !isAnswer(message));
 const BY_TYPE = Map.groupBy(ARBITRARY, ({ type }) => type);

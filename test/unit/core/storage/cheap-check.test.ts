@@ -1,7 +1,7 @@
 /** The check of a large database at startup, held against SQLite's full check. */
 import { expect, test } from "bun:test";
 import { readFileSync, writeFileSync } from "node:fs";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { levelChange, StorageError } from "#core/contracts/interfaces/storage.ts";
 import { openSqliteStorage } from "#core/storage/sqlite.ts";
 import { passesCheck } from "#core/storage/startup/check-thread.ts";
@@ -54,7 +54,7 @@ test("a damaged file that loads has all its entries, and passes the full check",
   const misplace = fc.record({ from: ofIndex, to: ofIndex, swaps: fc.boolean() });
   let refused = 0;
   const numRuns = byTier({ quick: 10, all: 60, long: 1_500 });
-  const property = fc.asyncProperty(fc.oneof(flip, flip, flip, misplace), async (damage) => {
+  const property = fc.property(fc.oneof(flip, flip, flip, misplace), async (damage) => {
     const [damaged, bytes] = [newDirectory(), Buffer.from(sound)];
     if ("bit" in damage)
       bytes.writeUInt8(sound.readUInt8(damage.at) ^ (1 << damage.bit), damage.at);
@@ -69,6 +69,6 @@ test("a damaged file that loads has all its entries, and passes the full check",
     else expect([found, query(damaged, "PRAGMA integrity_check")]).toEqual([kept, ["ok"]]);
     remove(damaged);
   });
-  await fc.assert(property, { numRuns, unbiased: true, endOnFailure: true });
+  await fc.assert(property, { numRuns, plugins: [fc.unbiased()], endOnFailure: true });
   expect(refused).toBeGreaterThan(0);
 });

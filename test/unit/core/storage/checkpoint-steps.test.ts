@@ -1,6 +1,6 @@
 /** How a checkpoint sorts rows into B-tree order, a few at a time. */
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { CheckpointBacklog } from "#core/storage/log/checkpoint-backlog.ts";
 import {
   type CheckpointStep,
@@ -22,9 +22,9 @@ function keysOf(steps: readonly CheckpointStep[], side: number): string[] {
   return steps.filter((step) => step.side === side).flatMap(({ keys }) => keys);
 }
 
-test("every key of every snapshot appears once and in order, and the work is as estimated", () => {
+test("every key of every snapshot appears once and in order, and the work is as estimated", async () => {
   const keys = fc.uniqueArray(fc.string({ maxLength: 4 }), { maxLength: 700, size: "max" });
-  forAll(50, [keys, keys], (one, two) => {
+  await forAll(50, [keys, keys], (one, two) => {
     const sides = new Map([one, two].map((side, index) => [index + 3, side]));
     const backlog = backlogOf(sides);
     const steps = [...checkpointSteps(backlog)];

@@ -1,7 +1,7 @@
 import { afterAll, expect, test } from "bun:test";
 import { chmodSync, existsSync, mkdirSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { runAtOnce } from "#base/scheduling/time-slice.ts";
 import { levelChange, StorageError } from "#core/contracts/interfaces/storage.ts";
 import type { Entry } from "#core/entries/formats/entry.ts";
@@ -102,7 +102,7 @@ test("the state that a snapshot replaced leaves the disk without another commit"
   expect(query(directory, "SELECT count(*) FROM sides")).toEqual([1]);
 });
 
-test("any commits between the steps are kept, also after a crash", () => {
+test("any commits between the steps are kept, also after a crash", async () => {
   const turns = fc.array(fc.tuple(arbitraryChanges, fc.nat(6)), { minLength: 8, maxLength: 16 });
   let rewrites = 0;
   const property = fc.property(turns, fc.constantFrom(0, 4_000, MIB), (all, spanBytesMax) => {
@@ -125,7 +125,7 @@ test("any commits between the steps are kept, also after a crash", () => {
     expect(keptIn(directory)).toEqual(model.kept());
     remove(directory);
   });
-  fc.assert(property, { numRuns: cases(30) });
+  await fc.assert(property, { numRuns: cases(30) });
   expect(rewrites).toBeGreaterThan(cases(10));
 });
 

@@ -1,6 +1,6 @@
 /** The tests that every store of a controller's records must pass. */
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { RecordChange, StoredRecord } from "#core/contracts/interfaces/controller-store.ts";
 
 export interface TestedStore {
@@ -32,7 +32,7 @@ export function testControllerStore(create: () => TestedStore | Promise<TestedSt
 
   test("keeps the newest record of each kind and ID, also after a restart", async () => {
     const commits = fc.array(fc.array(arbitraryChange, { maxLength: 5 }), { maxLength: 8 });
-    const property = fc.asyncProperty(commits, async (all) => {
+    const property = fc.property(commits, async (all) => {
       const store = await create();
       for (const changes of all) await store.commit(changes);
       const kept = Object.entries(byName(all.flat())).filter(([, value]) => value !== undefined);

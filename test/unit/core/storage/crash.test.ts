@@ -5,7 +5,7 @@
 import { expect, test } from "bun:test";
 import { existsSync, readFileSync, statSync, truncateSync, writeFileSync } from "node:fs";
 import { resolve } from "node:path";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { StorageError } from "#core/contracts/interfaces/storage.ts";
 import { forAll } from "../../../support/runner/for-all.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../../support/runner/temporary-directory.ts";
@@ -19,8 +19,8 @@ const copyOf = (directory: string) => copyTo(newDirectory(), directory);
 
 const arbitraryCommits = fc.array(arbitraryChanges, { minLength: 1, maxLength: 12 });
 
-test("the files hold exactly what was committed at any moment", () => {
-  fc.assert(
+test("the files hold exactly what was committed at any moment", async () => {
+  await fc.assert(
     fc.property(arbitraryCommits, fc.constantFrom(...SPANS), (commits, span) => {
       const directory = newDirectory();
       const look = (kept: Kept) => {
@@ -35,9 +35,9 @@ test("the files hold exactly what was committed at any moment", () => {
   );
 });
 
-test("a truncated WAL holds all complete commits before the cut", () => {
+test("a truncated WAL holds all complete commits before the cut", async () => {
   const share = fc.double({ min: 0, max: 1, noNaN: true });
-  forAll(byTier({ quick: 15, all: 60 }), [arbitraryCommits, share], (commits, share) => {
+  await forAll(byTier({ quick: 15, all: 60 }), [arbitraryCommits, share], (commits, share) => {
     const directory = newDirectory();
     const states: { readonly walBytes: number; readonly kept: Kept }[] = [];
     let copy = "";
@@ -58,7 +58,7 @@ test("a truncated WAL holds all complete commits before the cut", () => {
   });
 });
 
-test("a flipped bit is detected or has no effect", () => {
+test("a flipped bit is detected or has no effect", async () => {
   const directory = newDirectory();
   const storage = open(directory);
   storage.commit([changeOf(entriesOf("key", 200), 200)]);
@@ -71,7 +71,7 @@ test("a flipped bit is detected or has no effect", () => {
   const kept = keptIn(directory);
   const sound = readFileSync(databaseIn(directory));
   let refused = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(sound.length - 1), fc.nat(7), (at, bit) => {
       const damaged = newDirectory();
       const bytes = Buffer.from(sound);

@@ -4,7 +4,7 @@
 import { expect, spyOn, test } from "bun:test";
 import { copyFileSync, existsSync, readFileSync, truncateSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { levelChange, StorageError } from "#core/contracts/interfaces/storage.ts";
 import { BLOCK_BYTES, DirectFile } from "#core/storage/disk/direct-file.ts";
 import { openSqliteStorageInSteps } from "#core/storage/sqlite.ts";
@@ -23,9 +23,9 @@ const arbitraryWays = fc.array(fc.constantFrom(true, true, false), {
   maxLength: 14,
 });
 
-test("a database that is older than its log is refused, or recovers all logged commits", () => {
+test("a database that is older than its log is refused, or recovers all logged commits", async () => {
   let refused = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(arbitraryWays, fc.constantFrom(...SPANS), (ways, span) => {
       const directory = newDirectory();
       const commits = ways.map((logged, at) => [
@@ -205,24 +205,27 @@ test.if(hasLog())("a partly written record is ignored", () => {
   expect(torn).toBeGreaterThan(100);
 });
 
-test.if(hasLog())("a flipped bit in the log is detected, or loses at most the last commit", () => {
-  const { directory, states } = leaveLog(6);
-  const log = readFileSync(logsIn(directory)[0] ?? "");
-  const bytes = usedLogBytes(directory);
-  let refused = 0;
-  forAll(cases(200), [fc.nat(bytes - 1), fc.nat(7)], (at, bit) => {
-    const copy = copyOf(directory);
-    const damaged = Buffer.from(log);
-    damaged.writeUInt8(damaged.readUInt8(at) ^ (1 << bit), at);
-    writeFileSync(logsIn(copy)[0] ?? "", damaged);
-    try {
-      expect([states.at(-1), states.at(-2)]).toContainEqual(keptIn(copy));
-    } catch (error) {
-      if (!(error instanceof StorageError)) throw error;
-      expect(error.message).toContain("the log failed verification");
-      refused += 1;
-    }
-    remove(copy);
-  });
-  expect(refused).toBeGreaterThan(cases(50));
-});
+test.if(hasLog())(
+  "a flipped bit in the log is detected, or loses at most the last commit",
+  async () => {
+    const { directory, states } = leaveLog(6);
+    const log = readFileSync(logsIn(directory)[0] ?? "");
+    const bytes = usedLogBytes(directory);
+    let refused = 0;
+    await forAll(cases(200), [fc.nat(bytes - 1), fc.nat(7)], (at, bit) => {
+      const copy = copyOf(directory);
+      const damaged = Buffer.from(log);
+      damaged.writeUInt8(damaged.readUInt8(at) ^ (1 << bit), at);
+      writeFileSync(logsIn(copy)[0] ?? "", damaged);
+      try {
+        expect([states.at(-1), states.at(-2)]).toContainEqual(keptIn(copy));
+      } catch (error) {
+        if (!(error instanceof StorageError)) throw error;
+        expect(error.message).toContain("the log failed verification");
+        refused += 1;
+      }
+      remove(copy);
+    });
+    expect(refused).toBeGreaterThan(cases(50));
+  },
+);

@@ -3,7 +3,7 @@
  * committed. The disk is emulated below SQLite and all other writers.
  */
 import { afterAll, describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { own } from "#base/files/drive.ts";
 import { type Random, randomBelow } from "#base/random.ts";
 import type { RecordChange } from "#core/contracts/interfaces/controller-store.ts";
@@ -204,15 +204,15 @@ const FAILING: readonly (readonly [string, RegExp])[] = [
 const ROUNDS = Number(process.env.ROUNDS ?? byTier({ quick: 4, all: 10, long: 50 }));
 
 /** Returns how many syncs failed. A failing run prints its seed, which reproduces it. */
-function assertAll<Changes>(
+async function assertAll<Changes>(
   files: RegExp,
   commits: fc.Arbitrary<readonly Changes[]>,
   kind: fc.Arbitrary<StoreKind<Changes>>,
   { numRuns = ROUNDS, powerCuts }: { numRuns?: number; powerCuts?: number } = {},
-): number {
+): Promise<number> {
   let failures = 0;
   const share = fc.constantFrom(0.03, 0.1, 0.3);
-  fc.assert(
+  await fc.assert(
     fc.property(commits, kind, share, fc.nat(), (all, each, share, seed) => {
       const now = new CrashRun({
         kind: each,
@@ -229,7 +229,7 @@ function assertAll<Changes>(
       }
       failures += now.failures;
     }),
-    { numRuns, endOnFailure: true, includeErrorInReport: true },
+    { numRuns, endOnFailure: true, plugins: [fc.defaultReporter({ includeErrorInReport: true })] },
   );
   return failures;
 }
@@ -253,21 +253,22 @@ test.if(canEmulate)("a synced transaction that changes nothing syncs those befor
 
 describe.if(canEmulate)("after failed syncs and a power cut", () => {
   for (const [which, files] of FAILING) {
-    test(`${which}, a node has everything that it committed`, () => {
+    test(`${which}, a node has everything that it committed`, async () => {
       // A span size of 0 disables the log, so no log sync could fail.
       const spans = which === "of the log" ? [4_000, 16_000] : [0, 4_000, 16_000];
       const nodes = fc.tuple(fc.constantFrom(...spans), arbitraryWal);
       const kinds = nodes.map(([span, pages]) => nodeStorage(span, pages));
-      expect(assertAll(files, arbitraryCommits, kinds)).toBeGreaterThan(0);
+      expect(await assertAll(files, arbitraryCommits, kinds)).toBeGreaterThan(0);
     });
   }
 
-  test.if(FULL_SUITE)("during compaction, a node has everything that it committed", () => {
+  test.if(FULL_SUITE)("during compaction, a node has everything that it committed", async () => {
     const steps = fc.constantFrom(3, 7, 20);
     const nodes = fc.tuple(fc.constantFrom(0, 4_000, 16_000), arbitraryWal, steps);
     const kinds = nodes.map((options) => nodeStorage(...options));
     const runs = Math.ceil(ROUNDS / FAILING.length);
-    for (const [, files] of FAILING) assertAll(files, arbitraryCommits, kinds, { numRuns: runs });
+    for (const [, files] of FAILING)
+      await assertAll(files, arbitraryCommits, kinds, { numRuns: runs });
     expect(rewrites).toBeGreaterThan(0);
   });
 
@@ -276,21 +277,21 @@ describe.if(canEmulate)("after failed syncs and a power cut", () => {
     const nodes = fc.tuple(fc.constantFrom(0, 4_000, 16_000), arbitraryWal, fc.nat());
     const kinds = nodes.map((options) => nodeWithFiles(...options));
 
-    test("whichever syncs fail, while it writes rows and compacts", () => {
+    test("whichever syncs fail, while it writes rows and compacts", async () => {
       const [numRuns, rewritesBefore] = [Math.ceil(ROUNDS / 4), rewrites];
       for (const files of [/snapshot|^$/, /log|-wal$/, /^/]) {
-        expect(assertAll(files, commits, kinds, { numRuns })).toBeGreaterThan(0);
+        expect(await assertAll(files, commits, kinds, { numRuns })).toBeGreaterThan(0);
       }
       expect(releases).toBeGreaterThan(0);
       expect(rewrites).toBeGreaterThan(rewritesBefore);
     });
 
-    test.if(LONG_SUITE)("at every write and sync", () => {
-      expect(assertAll(/^/, commits, kinds, { numRuns: 1, powerCuts: 1 })).toBeGreaterThan(0);
+    test.if(LONG_SUITE)("at every write and sync", async () => {
+      expect(await assertAll(/^/, commits, kinds, { numRuns: 1, powerCuts: 1 })).toBeGreaterThan(0);
     });
   });
 
-  test("a single leader never has a row that is newer than its log", () => {
+  test("a single leader never has a row that is newer than its log", async () => {
     const record = { ...emptyRecord("memory"), led: 1, promised: 1 };
     const commits = Array.from({ length: 12 }, (_, sequence): GroupChange[] => {
       const entries = entriesOf(`${sequence % 3}-`, 9).map((entry) => ({ ...entry, sequence }));
@@ -298,10 +299,12 @@ describe.if(canEmulate)("after failed syncs and a power cut", () => {
     });
     const kinds = fc.nat(3).map((steps) => nodeStorage(4_000, 8, steps, { isSingle: true }));
     const numRuns = Math.ceil(ROUNDS / 2);
-    expect(assertAll(/^/, fc.constant(commits), kinds, { numRuns })).toBeGreaterThan(0);
+    expect(await assertAll(/^/, fc.constant(commits), kinds, { numRuns })).toBeGreaterThan(0);
   });
 
-  test("of any kind, a controller has all its decisions", () => {
-    expect(assertAll(/^/, arbitraryRecords, arbitraryWal.map(controllerStore))).toBeGreaterThan(0);
+  test("of any kind, a controller has all its decisions", async () => {
+    expect(
+      await assertAll(/^/, arbitraryRecords, arbitraryWal.map(controllerStore)),
+    ).toBeGreaterThan(0);
   });
 });

@@ -171,7 +171,7 @@ describe("a node refuses to start, and leaves its files", () => {
     const directory = withTwoFiles();
     const intact = readFileSync(fileIn(directory));
     const stride = byTier({ quick: 301, all: 61, long: 1 });
-    for (let start = 0; start < intact.length; ) {
+    for (let start = 0; start < intact.length;) {
       const end = start + 8 + intact.readUInt32LE(start + 4);
       for (let at = start; at < end; at += at < start + 8 ? 1 : stride) {
         writeFileSync(fileIn(directory), intact.with(at, intact.readUInt8(at) ^ (1 << (at % 8))));

@@ -3,7 +3,7 @@
  * implementation. A non-durable storage follows the same contract, but is empty when reopened.
  */
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { GroupChange, Storage } from "#core/contracts/interfaces/storage.ts";
 import { emptyRecord } from "#core/contracts/protocol/group-record.ts";
 import { byTier } from "../../../support/runner/tier.ts";
@@ -142,12 +142,12 @@ export function describeStorage(name: string, { durable, newPlace }: ContractOpt
       expect(() => storage.close()).not.toThrow();
     });
 
-    test("matches a reference model when reopened at any moment", () => {
+    test("matches a reference model when reopened at any moment", async () => {
       const step = fc.oneof(
         { weight: 4, arbitrary: arbitraryChanges },
         { weight: 1, arbitrary: fc.constant("reopen" as const) },
       );
-      fc.assert(
+      await fc.assert(
         fc.property(fc.array(step, { maxLength: 25 }), (steps) => {
           const place = newPlace();
           const model = new StorageModel();

@@ -1,7 +1,7 @@
 /**
  * A simple reference model of a storage, and random changes to run against it and the real ones.
  */
-import fc from "fast-check";
+import * as fc from "fast-check";
 import {
   type GroupChange,
   levelChange,

@@ -1,6 +1,6 @@
 /** A watcher's position in every partition, encoded as one string. */
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import {
   formatClusterToken,
   NOWHERE,
@@ -10,13 +10,13 @@ import { forAll } from "../../../support/runner/for-all.ts";
 
 const whole = (max: number) => fc.integer({ min: 0, max });
 
-test("a token survives a round trip and needs no escaping in a URL", () => {
+test("a token survives a round trip and needs no escaping in a URL", async () => {
   const position = fc.record({
     check: whole(2 ** 48 - 1),
     first: whole(65_535),
     positions: fc.array(fc.oneof(whole(300), fc.maxSafeNat()), { minLength: 1, maxLength: 200 }),
   });
-  forAll(100, [position], (known) => {
+  await forAll(100, [position], (known) => {
     const token = formatClusterToken(known);
     expect(token).toMatch(/^[\w-]+$/);
     expect(readClusterToken(token)).toEqual(known);

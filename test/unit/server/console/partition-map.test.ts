@@ -1,6 +1,6 @@
 /** The partition map: geometry, kinds of replicas, and screen reader labels. */
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { PartitionView } from "#core/contracts/api/status.ts";
 import {
   describeReplicas,
@@ -31,8 +31,8 @@ describe("the layout of a strip", () => {
     expect(layout.height / layout.cell).toBe(rows);
   });
 
-  test("stays within its width, and gives every partition its own cell", () => {
-    fc.assert(
+  test("stays within its width, and gives every partition its own cell", async () => {
+    await fc.assert(
       fc.property(
         fc.integer({ min: 1, max: 5_000 }),
         fc.integer({ min: 200, max: 2_000 }),

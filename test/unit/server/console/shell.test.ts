@@ -1,7 +1,7 @@
 /** The console's routes, permissions, traffic rates and layout. */
 
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { axisTop } from "#server/console/parts/scale.ts";
 import { layOut } from "#server/console/picture/layout.ts";
 import { denialOf } from "#server/console/shell/permissions.ts";
@@ -9,9 +9,9 @@ import { hrefOf, routeOf } from "#server/console/shell/route.ts";
 import { TrafficHistory } from "#server/console/shell/traffic.ts";
 
 describe("a route", () => {
-  test("carries any key, and keeps delimiters readable", () => {
+  test("carries any key, and keeps delimiters readable", async () => {
     expect(hrefOf("keys", { key: "user/1:a", prefix: undefined })).toBe("#/keys?key=user/1:a");
-    fc.assert(
+    await fc.assert(
       fc.property(fc.string({ unit: "binary" }), (key) => {
         const { hash } = new URL(hrefOf("keys", { key }), "http://node");
         expect(routeOf(hash, "lab")).toEqual({ view: "keys", parameters: { key } });

@@ -1,7 +1,7 @@
 import { describe, expect, test } from "bun:test";
 import { readdirSync, truncateSync } from "node:fs";
 import { join } from "node:path";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { scriptOf } from "#server/redis/scripts/cache.ts";
 import { formatManifest, parseManifest } from "#server/redis-aof/manifest.ts";
 import { RedisFileError, type RedisRecord } from "#server/redis-files/records.ts";
@@ -232,7 +232,9 @@ describe("a damaged file", () => {
       ...["HSET h f v", "COPY h i DB 3", "FUNCTION DELETE f", "ZADD z 1 a"],
     );
     const edit = fc.tuple(fc.nat(file.length), fc.nat(2), fc.constantFrom(..."*$#\r\n-019 \xff"));
-    for (const edits of fc.sample(fc.array(edit, { minLength: 1, maxLength: 2 }), cases(200))) {
+    for (const edits of await fc.sample(fc.array(edit, { minLength: 1, maxLength: 2 }), {
+      numRuns: cases(200),
+    })) {
       const bytes = edits.reduce(
         (text, [at, removed, added]) => text.slice(0, at) + added + text.slice(at + removed),
         file,
@@ -269,17 +271,17 @@ describe("a manifest", () => {
     expect(await refusalOf(readDirectory({ "x.manifest": manifest, a: "" }))).toContain(message);
   });
 
-  test("keeps any name", () => {
+  test("keeps any name", async () => {
     const names = fc.string({ unit: "grapheme", minLength: 1, maxLength: 8 });
-    forAll(cases(200), [names.filter((name) => !/[/\\\0]/.test(name))], (name) => {
+    await forAll(cases(200), [names.filter((name) => !/[/\\\0]/.test(name))], (name) => {
       const entries = [{ name, sequence: 3, type: "base" } as const];
       expect(parseManifest(Buffer.from(formatManifest(entries)))).toEqual(entries);
     });
   });
 
-  test("is read or refused, whatever its words are", () => {
+  test("is read or refused, whatever its words are", async () => {
     const word = fc.constantFrom(..."file seq type b i 1 ' \" \\ # \n".split(" "), " ", " ");
-    forAll(cases(1_000), [fc.array(word, { maxLength: 30 })], (words) => {
+    await forAll(cases(1_000), [fc.array(word, { maxLength: 30 })], (words) => {
       try {
         parseManifest(Buffer.from(`${words.join("")}\n`));
       } catch (error) {

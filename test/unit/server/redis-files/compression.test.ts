@@ -1,7 +1,7 @@
 /** The writer with `rdbcompression`. test/redis/files/compression.test.ts has the real servers. */
 import { afterAll, expect, test } from "bun:test";
 import { randomBytes } from "node:crypto";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { toSortable } from "#core/entries/collections/sortable.ts";
 import { RdbWriter } from "#server/redis-files/rdb/write.ts";
 import type { MembersRecord, RedisRecord, StringRecord } from "#server/redis-files/records.ts";
@@ -61,11 +61,11 @@ const anyRecord = fc.oneof(
   ),
 );
 
-test("a compressed file has the records of a plain one", () => {
+test("a compressed file has the records of a plain one", async () => {
   const property = fc.property(fc.array(anyRecord), (records) => {
     expect(read(toRdb(records, COMPRESSING))).toEqual(read(toRdb(records)));
   });
-  fc.assert(property, { seed: SEED, numRuns: byTier({ quick: 60, all: 60, long: 5_000 }) });
+  await fc.assert(property, { seed: SEED, numRuns: byTier({ quick: 60, all: 60, long: 5_000 }) });
 });
 
 test.each([8_191, 8_192, 8_193])("a repetition at a distance of %d bytes survives", (distance) => {

@@ -1,12 +1,12 @@
 /** Round trips through the compressor. compression.test.ts has those of whole files. */
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { Compressor, decompress } from "#server/redis-files/rdb/lzf.ts";
 import { SEED } from "../../../support/runner/seed.ts";
 import { byTier } from "../../../support/runner/tier.ts";
 
 const NOISE = Buffer.from(
-  fc.sample(fc.nat(255), { seed: SEED, numRuns: 9_000, unbiased: true }),
+  await fc.sample<number>(fc.nat(255), { seed: SEED, numRuns: 9_000, plugins: [fc.unbiased()] }),
 ).toString("latin1");
 
 /**
@@ -41,7 +41,7 @@ test("a run of literals of any length survives between two copies", () => {
   }
 });
 
-test("random strings survive, whatever the size of their pieces", () => {
+test("random strings survive, whatever the size of their pieces", async () => {
   const noise = fc
     .tuple(fc.nat(40), fc.oneof(fc.nat(12), fc.nat(300), fc.nat(NOISE.length)))
     .map(([from, length]) => NOISE.slice(from, from + length));
@@ -50,5 +50,8 @@ test("random strings survive, whatever the size of their pieces", () => {
   const property = fc.property(text, fc.constantFrom(32, 96, 16_384), (each, pieceBytes) => {
     expect(roundTrip(each, pieceBytes)).toBeLessThanOrEqual(Math.ceil((each.length * 33) / 32));
   });
-  fc.assert(property, { seed: SEED, numRuns: byTier({ quick: 300, all: 300, long: 30_000 }) });
+  await fc.assert(property, {
+    seed: SEED,
+    numRuns: byTier({ quick: 300, all: 300, long: 30_000 }),
+  });
 });

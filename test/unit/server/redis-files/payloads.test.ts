@@ -1,6 +1,6 @@
 /** A short form of the fuzzer's campaign on RESTORE. */
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { arbitraryPayload, SAMPLE_VALUES, tryRestore } from "../../../fuzz/payload-property.ts";
 import { sealed } from "../../../support/data/dump-payloads.ts";
 import { SEED } from "../../../support/runner/seed.ts";
@@ -13,7 +13,9 @@ test("a real server's value is restored, unless a byte is missing or follows", (
   }
 });
 
-test("a damaged payload is refused, or gives a valid value", () => {
-  const outcomes = fc.sample(arbitraryPayload, { seed: SEED, numRuns: 500 }).map(tryRestore);
+test("a damaged payload is refused, or gives a valid value", async () => {
+  const outcomes = (await fc.sample(arbitraryPayload, { seed: SEED, numRuns: 500 })).map(
+    tryRestore,
+  );
   expect(new Set(outcomes)).toEqual(new Set(["accepted", "refused"]));
 });

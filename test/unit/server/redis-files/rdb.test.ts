@@ -1,6 +1,6 @@
 /** Encodings that the installed servers no longer write, what is refused, and damaged files. */
 import { afterAll, describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { toSortable } from "#core/entries/collections/sortable.ts";
 import { crc64, crc64OfZeros } from "#server/redis-files/rdb/crc64.ts";
 import type { RdbOptions } from "#server/redis-files/rdb/read.ts";
@@ -229,9 +229,9 @@ describe("damage", () => {
     }
   });
 
-  test("random edits end in a result or a refusal", () => {
+  test("random edits end in a result or a refusal", async () => {
     const property = fc.property(arbitraryRdb, (file) => void scratch.refusalOf(file));
-    fc.assert(property, { seed: SEED, numRuns: byTier({ quick: 300, all: 3_000 }) });
+    await fc.assert(property, { seed: SEED, numRuns: byTier({ quick: 300, all: 3_000 }) });
   });
 });
 

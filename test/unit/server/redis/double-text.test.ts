@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { formatDouble, parseDouble, parseDoubleInRange } from "#server/redis/values/double-text.ts";
 
 test.each([
@@ -19,9 +19,9 @@ test.each([
   expect(formatDouble(number)).toBe(text);
 });
 
-test("a printed double reads back as itself", () => {
+test("a printed double reads back as itself", async () => {
   const readsBack = (number: number) => Object.is(parseDoubleInRange(formatDouble(number)), number);
-  fc.assert(fc.property(fc.double({ noNaN: true }), readsBack), { seed: 1, numRuns: 2_000 });
+  await fc.assert(fc.property(fc.double({ noNaN: true }), readsBack), { seed: 1, numRuns: 2_000 });
 });
 
 test.each(["", " 1", "1 ", "nan", "1e", ".", "0x", "0b1", "1_0"])("%p is no number", (text) => {

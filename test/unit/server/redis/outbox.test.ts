@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { Outbox } from "#server/redis/resp/outbox.ts";
 import { cases } from "../../../support/runner/tier.ts";
 
@@ -23,7 +23,7 @@ function connection() {
   return { state, outbox };
 }
 
-test("two connections each get their own bytes in order, even with partial writes", () => {
+test("two connections each get their own bytes in order, even with partial writes", async () => {
   const property = fc.property(fc.array(turn), (turns) => {
     const [first, second] = [connection(), connection()];
     for (const { isFirst, replies, room } of turns) {
@@ -43,5 +43,5 @@ test("two connections each get their own bytes in order, even with partial write
       expect(state.sent).toEqual(state.added);
     }
   });
-  fc.assert(property, { numRuns: cases(2_000) });
+  await fc.assert(property, { numRuns: cases(2_000) });
 });

@@ -1,5 +1,5 @@
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { type Args, Parser, ProtocolError } from "#server/redis/resp/parser.ts";
 import { encode } from "../../../redis/wire.ts";
 
@@ -29,7 +29,7 @@ function parse(text: string, steps: readonly (readonly [number, number])[]): unk
   return read;
 }
 
-test("commands are parsed correctly however the input is split", () => {
+test("commands are parsed correctly however the input is split", async () => {
   const word = fc.string({ unit: fc.constantFrom(..."\r\n*$1a\xff\0") });
   const command = fc.oneof(
     fc.array(word, { minLength: 1 }).map((words) => [encode(words), words]),
@@ -40,16 +40,16 @@ test("commands are parsed correctly however the input is split", () => {
     const text = commands.map(([sent]) => sent).join("");
     expect(parse(text, steps)).toEqual(commands.map(([, read]) => read));
   });
-  fc.assert(property, { numRuns: 300 });
+  await fc.assert(property, { numRuns: 300 });
 });
 
-test("invalid input gives the same result byte by byte as in one chunk", () => {
+test("invalid input gives the same result byte by byte as in one chunk", async () => {
   const unit = fc.constantFrom("*1", "*1\r\n", "$1", "\r\n", ...'\r\n*$0-a "');
   const property = fc.property(fc.string({ unit }), (text) => {
     const byteByByte = Array.from(text, () => [1, 1] as const);
     expect(parse(text, byteByByte)).toEqual(parse(text, []));
   });
-  fc.assert(property, { numRuns: 5_000, examples: [["*1\ra$1\r\na\r\n"]] });
+  await fc.assert(property, { numRuns: 5_000, examples: [["*1\ra$1\r\na\r\n"]] });
 });
 
 test("an unterminated line is not buffered forever", () => {

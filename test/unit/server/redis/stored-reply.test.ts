@@ -1,6 +1,6 @@
 /** Compares the fast path for GET replies with the general path. */
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { toEntry, type Write } from "#core/entries/formats/entry.ts";
 import { bytesOf } from "#core/entries/formats/value.ts";
 import { Replica } from "#core/entries/replica.ts";
@@ -25,12 +25,12 @@ test("a string of any length takes the fast path", () => {
   }
 });
 
-test("the fast path gives the same reply, and declines only tombstones and JSON escapes", () => {
+test("the fast path gives the same reply, and declines only tombstones and JSON escapes", async () => {
   const property = fc.property(arbitraryBody, (write) => {
     const { value, type } = write;
     const declines = value === undefined || (type === undefined && /^".*\\/s.test(value));
     const reply = Buffer.from(echoed(bytesOf(write))).toString("latin1");
     expect(quickReply(write)).toBe(declines ? undefined : reply);
   });
-  fc.assert(property, { numRuns: 1_000 });
+  await fc.assert(property, { numRuns: 1_000 });
 });

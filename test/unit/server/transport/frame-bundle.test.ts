@@ -1,6 +1,6 @@
 /** Frames survive a round trip through a bundle, and an invalid bundle causes a FrameError. */
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { FrameError } from "#base/encoding/codec.ts";
 import { bundleFrames, unbundleFrames } from "#server/transport/frame-bundle.ts";
 import { decodeFrame, FrameEncoder } from "#server/transport/frames.ts";
@@ -14,8 +14,8 @@ const frames = (maxLength: number) =>
     { minLength: 1, maxLength },
   );
 
-test("a bundle returns every frame in order, at any offset in a buffer", () => {
-  forAll(500, [frames(9), fc.nat(9)], (given, before) => {
+test("a bundle returns every frame in order, at any offset in a buffer", async () => {
+  await forAll(500, [frames(9), fc.nat(9)], (given, before) => {
     const bundle = bundleFrames(given);
     const buffer = new Uint8Array(before + bundle.length + 1).fill(255);
     buffer.set(bundle, before);
@@ -24,13 +24,13 @@ test("a bundle returns every frame in order, at any offset in a buffer", () => {
   });
 });
 
-test("a single frame is sent without a bundle", () => {
-  const [frame] = fc.sample(frames(1), 1)[0] ?? [];
+test("a single frame is sent without a bundle", async () => {
+  const [frame] = (await fc.sample(frames(1), { numRuns: 1 }))[0] ?? [];
   expect(bundleFrames([frame as Uint8Array<ArrayBuffer>])).toBe(frame as Uint8Array<ArrayBuffer>);
 });
 
-test("a bundle that is truncated within a frame or a length is refused", () => {
-  forAll(500, [frames(3), fc.nat()], (given, cut) => {
+test("a bundle that is truncated within a frame or a length is refused", async () => {
+  await forAll(500, [frames(3), fc.nat()], (given, cut) => {
     fc.pre(given.length > 1);
     const bundle = bundleFrames(given);
     const ends = new Set([2]);

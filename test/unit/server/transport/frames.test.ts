@@ -1,7 +1,7 @@
 /** Frames survive a round trip, and any other input causes only a FrameError. */
 
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { FrameError } from "#base/encoding/codec.ts";
 import type { PeerMessage } from "#core/contracts/protocol/messages.ts";
 import { storedKey } from "#core/entries/keys/databases.ts";
@@ -25,15 +25,15 @@ function decodesOrRefuses(bytes: Uint8Array): PeerMessage | undefined {
 }
 
 describe("a frame", () => {
-  test("returns every message unchanged", () => {
+  test("returns every message unchanged", async () => {
     const encoder = new FrameEncoder();
-    forAll(cases(3_000), [arbitraryMessage], (message) => {
+    await forAll(cases(3_000), [arbitraryMessage], (message) => {
       expect(unpackedMessage(decodeFrame(encoder.encode(message)))).toEqual(message);
     });
   });
 
-  test("can be at any offset in a larger buffer", () => {
-    forAll(100, [arbitraryMessage, fc.nat(9), fc.nat(9)], (message, before, after) => {
+  test("can be at any offset in a larger buffer", async () => {
+    await forAll(100, [arbitraryMessage, fc.nat(9), fc.nat(9)], (message, before, after) => {
       const frame = encode(message);
       const buffer = new Uint8Array(before + frame.length + after).fill(255);
       buffer.set(frame, before);
@@ -100,41 +100,41 @@ describe("hello", () => {
     expect(decodeFrame(releasedFrame(marked))).toEqual(hello);
   });
 
-  test("may end with fields that this release does not know", () => {
-    forAll(100, [fc.uint8Array({ minLength: 1 })], (rest) => {
+  test("may end with fields that this release does not know", async () => {
+    await forAll(100, [fc.uint8Array({ minLength: 1 })], (rest) => {
       expect(decodeFrame(Buffer.concat([encode(helloOf("n")), rest]))).toEqual(helloOf("n"));
     });
   });
 });
 
 describe("invalid frames", () => {
-  test("are refused when truncated anywhere", () => {
-    forAll(cases(2_000), [arbitraryMessage, fc.nat()], (message, cut) => {
+  test("are refused when truncated anywhere", async () => {
+    await forAll(cases(2_000), [arbitraryMessage, fc.nat()], (message, cut) => {
       const frame = encode(message);
       expect(decodesOrRefuses(frame.subarray(0, cut % frame.length))).toBeUndefined();
     });
   });
 
-  test("are refused when they have trailing bytes, except for hello", () => {
+  test("are refused when they have trailing bytes, except for hello", async () => {
     const others = arbitraryMessage.filter(({ type }) => type !== "hello");
-    forAll(cases(500), [others, fc.uint8Array({ minLength: 1 })], (message, rest) => {
+    await forAll(cases(500), [others, fc.uint8Array({ minLength: 1 })], (message, rest) => {
       const frame = Buffer.concat([encode(message), rest]);
       expect(decodesOrRefuses(frame)).toBeUndefined();
     });
   });
 
-  test("are refused when they have another version, whatever follows", () => {
+  test("are refused when they have another version, whatever follows", async () => {
     const versions = fc.nat(255).filter((version) => version !== 3 && version !== 4);
-    forAll(100, [versions, fc.uint8Array()], (version, rest) => {
+    await forAll(100, [versions, fc.uint8Array()], (version, rest) => {
       expect(() => decodeFrame(Uint8Array.of(version, ...rest))).toThrow(
         `unreadable frame: protocol version ${version}, this node speaks 4`,
       );
     });
   });
 
-  test("do no harm when bits are flipped", () => {
+  test("do no harm when bits are flipped", async () => {
     const flips = fc.array(fc.nat(), { minLength: 1, maxLength: 4 });
-    forAll(cases(5_000), [arbitraryMessage, flips], (message, bits) => {
+    await forAll(cases(5_000), [arbitraryMessage, flips], (message, bits) => {
       const frame = encode(message);
       for (const bit of bits) {
         const at = (bit >> 3) % frame.length;
@@ -144,8 +144,8 @@ describe("invalid frames", () => {
     });
   });
 
-  test("do no harm when they are random", () => {
-    forAll(cases(5_000), [fc.uint8Array({ maxLength: 200 }), fc.nat(33)], (bytes, kind) => {
+  test("do no harm when they are random", async () => {
+    await forAll(cases(5_000), [fc.uint8Array({ maxLength: 200 }), fc.nat(33)], (bytes, kind) => {
       decodesOrRefuses(bytes);
       decodesOrRefuses(Uint8Array.of(4, kind, ...bytes));
     });

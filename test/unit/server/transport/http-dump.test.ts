@@ -1,8 +1,8 @@
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { DumpReader } from "#server/transport/http-dump.ts";
 
-test("a dump gives the same entries wherever it is cut into pieces", () => {
+test("a dump gives the same entries wherever it is cut into pieces", async () => {
   const text = fc.string({ unit: fc.constantFrom(...'a"\\,{}[]:é😀') });
   const dumps = fc.uniqueArray(fc.tuple(text, fc.oneof(text, fc.jsonValue())), {
     selector: ([key]) => key,
@@ -21,5 +21,5 @@ test("a dump gives the same entries wherever it is cut into pieces", () => {
     );
     expect([...pieces, undefined].flatMap((piece) => reader.take(piece))).toEqual(entries);
   });
-  fc.assert(property, { numRuns: 300 });
+  await fc.assert(property, { numRuns: 300 });
 });

@@ -3,7 +3,7 @@
  * implementation.
  */
 import { afterEach, describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { PeerMessage } from "#core/contracts/protocol/messages.ts";
 import type { AcceptLink, CloseCause, Link, LinkEvents, Network } from "#core/links/network.ts";
 import { unpackedMessage } from "../../../support/checks/unpacked-message.ts";
@@ -103,7 +103,7 @@ export function describeNetwork(name: string, open: OpenPlace): void {
   describe(`a link over ${name}`, () => {
     test("carries messages intact and in order both ways, and counts their bytes", async () => {
       const { near, far } = await openLink();
-      const messages = fc.sample(arbitraryMessage, { numRuns: 300, seed: 5 });
+      const messages = await fc.sample(arbitraryMessage, { numRuns: 300, seed: 5 });
       const value = "x".repeat(3_000_000);
       const entries = [{ key: "large", value, epoch: 1, sequence: 1 }];
       messages.push({ type: "entries", group: 0, epoch: 1, commitWatermark: 0, entries }, HELLO);
@@ -125,7 +125,7 @@ export function describeNetwork(name: string, open: OpenPlace): void {
     test("delivers messages that are sent together as if they were sent one by one", async () => {
       const { place, near, far } = await openLink();
       const together = place.network.together ?? ((send) => send());
-      const messages = fc.sample(arbitraryMessage, { numRuns: 300, seed: 6 });
+      const messages = await fc.sample(arbitraryMessage, { numRuns: 300, seed: 6 });
       const entries = [{ key: "large", value: "x".repeat(200_000), epoch: 1, sequence: 1 }];
       messages.push({ type: "entries", group: 0, epoch: 1, commitWatermark: 0, entries }, HELLO);
       const sent = { near: 0, far: 0 };

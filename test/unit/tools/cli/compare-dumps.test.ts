@@ -1,6 +1,6 @@
 /** How `kvnode check` classifies keys as missing, extra and stale. */
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { countDifferences } from "#tools/cli/check/compare.ts";
 import { compareDumps, type DumpedValue, partsOf } from "#tools/cli/check/dumps.ts";
 
@@ -55,7 +55,7 @@ describe("comparing two dumps", () => {
       entry,
     );
     await fc.assert(
-      fc.asyncProperty(dump, dump, fc.integer({ min: 1, max: 99 }), async (a, b, size) => {
+      fc.property(dump, dump, fc.integer({ min: 1, max: 99 }), async (a, b, size) => {
         const text = (of: Dump, key: string) =>
           Object.hasOwn(of, key) ? JSON.stringify(of[key]) : "";
         const keys = [...new Set([...Object.keys(a), ...Object.keys(b)])];

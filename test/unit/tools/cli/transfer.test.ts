@@ -1,6 +1,6 @@
 /** An import reads an export back unchanged. */
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { FILE_FORMATS, writeEntries } from "#tools/cli/transfer/formats.ts";
 import type { StoredEntry } from "#tools/cli/transfer/operations.ts";
 import { importFiles } from "../../../support/in-process/import-files.ts";
@@ -46,7 +46,7 @@ const entry: fc.Arbitrary<StoredEntry> = fc
 test.each([...FILE_FORMATS])("an export as %s is imported as the same store", async (form) => {
   const stores = fc.uniqueArray(entry, { selector: ({ key }) => key, maxLength: 8 });
   await fc.assert(
-    fc.asyncProperty(stores, async (store) => {
+    fc.property(stores, async (store) => {
       const content = [...writeEntries(form, store)].join("");
       expect(await read(`store.${form}`, content)).toEqual(store);
     }),

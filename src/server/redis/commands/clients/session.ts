@@ -160,7 +160,7 @@ function checkAuth(args: Args, { queue, token, server }: Client): void {
 }
 
 function checkHello(args: Args, client: Client): void {
-  for (let at = 2; at < args.length; ) {
+  for (let at = 2; at < args.length;) {
     const logsIn = /^auth$/i.test(args[at] ?? "");
     if (logsIn) checkAuth(args.slice(at, at + 3), client);
     at += logsIn ? 3 : 2;

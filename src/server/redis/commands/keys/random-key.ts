@@ -115,7 +115,7 @@ const CODE_POINT_MAX = 0x10ffff;
  */
 export async function pickKey(seek: Seek, random: Random): Promise<string | undefined> {
   let picked: string | undefined;
-  for (let prefix = ""; ; ) {
+  for (let prefix = ""; ;) {
     const { keys, isComplete } = await sampleBranches(seek, prefix);
     // If the branch has been deleted meanwhile, return the key picked in the previous round. That
     // key did exist during the call.

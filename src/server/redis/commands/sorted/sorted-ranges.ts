@@ -165,13 +165,14 @@ function parseQuery([first, last, ...words]: Args, form: Form) {
   return { select, withScores };
 }
 
-function parseOptions(words: Args, { by, reverse, stores }: Form) {
+function parseOptions(words: Args, form: Form) {
+  let { by, reverse } = form;
   let withScores = false;
   let offset = 0;
   let count = -1;
   for (let at = 0; at < words.length; at++) {
     const option = words[at]?.toUpperCase();
-    if (option === "WITHSCORES" && !stores) withScores = true;
+    if (option === "WITHSCORES" && !form.stores) withScores = true;
     else if (option === "LIMIT" && at + 2 < words.length) {
       offset = toInteger(words[++at]);
       count = toInteger(words[++at]);

@@ -132,7 +132,7 @@ function parseOptions(words: Args, keyCount: number, allowed: readonly Option[])
   let aggregate: Weighting["aggregate"] = "sum";
   let withScores = false;
   let limit = 0;
-  for (let at = 0; at < words.length; ) {
+  for (let at = 0; at < words.length;) {
     const word = words[at++]?.toUpperCase();
     const option = allowed.find((one) => one === word);
     const count = option === "WEIGHTS" ? keyCount : option === "WITHSCORES" ? 0 : 1;

@@ -63,7 +63,7 @@ export class Passes {
 
   /** Resolves after the stop signal, with the names of keys that changed during the last pass. */
   async run(): Promise<string[]> {
-    for (let losses = 0; ; ) {
+    for (let losses = 0; ;) {
       try {
         const isStopping = this.#parts.stop.aborted;
         for (const { source } of this.mirrors) await source.sync();

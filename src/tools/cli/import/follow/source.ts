@@ -129,7 +129,7 @@ export class Source {
   async reconnect(): Promise<void> {
     const { target } = this.redis;
     this.gap = "The connection to Redis was lost";
-    for (const endMs = performance.now() + target.timeoutMs; ; ) {
+    for (const endMs = performance.now() + target.timeoutMs; ;) {
       this.close();
       await Bun.sleep(RECONNECT_EVERY_MS);
       try {

@@ -36,7 +36,7 @@ async function* groupPages(redis: RedisConnection, key: Buffer): AsyncGenerator<
       consumer: nameOf(name),
       seenAtMs: timeOf(idle),
     }));
-    for (let from: string | undefined = "-"; from !== undefined; ) {
+    for (let from: string | undefined = "-"; from !== undefined;) {
       const range = [from, "+", `${COUNT.most}`];
       const page = (await redis.call("xpending", key, name, ...range)) as Pending[];
       yield page.map(([id, consumer, idleMs, deliveries]) => ({

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "bun:test";
 import { createHash } from "node:crypto";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import {
   Candidates,
   partitionIn,
@@ -62,8 +62,8 @@ describe("a key's hash tag", () => {
 });
 
 describe("Candidates", () => {
-  test("returns the highest scores first, as a full sort would", () => {
-    forAll(100, [fc.nat(100_000), fc.integer({ min: 1, max: 40 })], (partition, count) => {
+  test("returns the highest scores first, as a full sort would", async () => {
+    await forAll(100, [fc.nat(100_000), fc.integer({ min: 1, max: 40 })], (partition, count) => {
       const sorted = workers(count)
         .map(({ id, slot }) => ({
           slot,

@@ -33,8 +33,8 @@ test.each<[Omit<Write, "key">, string]>([
   expect(encoded(write).toString("hex")).toBe(hex);
 });
 
-test("a body decodes to the write that it was made from", () => {
-  forAll(cases(1_000), [arbitraryBody], (write) => {
+test("a body decodes to the write that it was made from", async () => {
+  await forAll(cases(1_000), [arbitraryBody], (write) => {
     const body = whole(encoded(write));
     expect(isValidBody(body)).toBe(true);
     expect(entryOfBody(body, "k", VERSION)).toEqual({ key: "k", ...write, ...VERSION });
@@ -53,11 +53,11 @@ test.each([
   expect(isValidBody(whole(Buffer.from(hex, "hex")))).toBe(false);
 });
 
-test("HTTP, Redis and digests see no change after a trip through the old format", () => {
+test("HTTP, Redis and digests see no change after a trip through the old format", async () => {
   const seen = (entry: Entry) => {
     return [toJson(entry), bytesOf(entry), entry.expiresAtMs, entry.clientVersion, toSealed(entry)];
   };
-  forAll(cases(1_000), [arbitraryBody], (write) => {
+  await forAll(cases(1_000), [arbitraryBody], (write) => {
     const entry = toEntry({ key: "k", ...write }, 1, 2);
     expect(seen(fromSealed(toSealed(entry)))).toEqual(seen(entry));
   });

@@ -1,6 +1,6 @@
 /** No two leaderships ever use the same epoch. */
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import {
   FIRST_EPOCH_MS,
   firstEpoch,
@@ -43,7 +43,7 @@ describe("an epoch", () => {
     })
     .map(({ slot, ...rest }) => ({ ...rest, slot: slot % rest.members }));
 
-  test("is the slot's next one above all known epochs", () => {
+  test("is the slot's next one above all known epochs", async () => {
     const property = fc.property(options, (given) => {
       const { seen, members, slot } = given;
       const epoch = nextEpoch(given);
@@ -54,7 +54,7 @@ describe("an epoch", () => {
       expect(whole - Math.floor(seen)).toBeLessThanOrEqual(members);
       expect(Number.isInteger(epoch)).toBe(false);
     });
-    fc.assert(property, { numRuns: 1_000 });
+    await fc.assert(property, { numRuns: 1_000 });
   });
 
   test("of a node that lost its data keeps its fraction, however high it is", () => {

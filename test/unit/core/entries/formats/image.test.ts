@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import { closeSync, openSync } from "node:fs";
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { randomBelow } from "#base/random.ts";
 import { runAtOnce } from "#base/scheduling/time-slice.ts";
 import { memberKey, prefixOf, storedValue } from "#core/entries/collections/member-entry.ts";
@@ -98,8 +98,8 @@ function throughImage(replica: Replica): Replica {
 
 const COUNTS = [8, byTier({ quick: 400, all: 6_000 })];
 
-test.each(COUNTS)("the image equals the rows, before and after %d more writes", (count) => {
-  forAll(byTier({ quick: 1, all: 1, long: 6 }), [fc.nat()], (seed) => {
+test.each(COUNTS)("the image equals the rows, before and after %d more writes", async (count) => {
+  await forAll(byTier({ quick: 1, all: 1, long: 6 }), [fc.nat()], (seed) => {
     const change = changer(seed, count);
     let replica = new Replica();
     for (let restart = 0; restart < 4; restart++) {
@@ -144,22 +144,25 @@ function expectSame(copy: Replica, original: Replica): void {
 const RUNS = byTier({ quick: 1, all: 2, long: 20 });
 const SIZES = [0, 8, byTier({ quick: 200, all: 2_000 })];
 
-test.each(SIZES)("pieces and blocks reproduce a replica, after rounds of %d writes", (count) => {
-  forAll(RUNS, [fc.nat()], (seed) => {
-    const [change, replica] = [changer(seed, count, [1]), new Replica()];
-    for (const pieceBytes of [0, 100, 256 * 1024]) {
-      change([replica]);
-      const { received, blocks } = throughPieces(replica, pieceBytes);
-      expectSame(received, replica);
-      for (const file of [blocks, [...replica.blocks()], [toBlock([...replica.all()])]]) {
-        expectSame(runAtOnce(loadInSteps([], file.values().flatMap(entriesIn))).take(), replica);
+test.each(SIZES)(
+  "pieces and blocks reproduce a replica, after rounds of %d writes",
+  async (count) => {
+    await forAll(RUNS, [fc.nat()], (seed) => {
+      const [change, replica] = [changer(seed, count, [1]), new Replica()];
+      for (const pieceBytes of [0, 100, 256 * 1024]) {
+        change([replica]);
+        const { received, blocks } = throughPieces(replica, pieceBytes);
+        expectSame(received, replica);
+        for (const file of [blocks, [...replica.blocks()], [toBlock([...replica.all()])]]) {
+          expectSame(runAtOnce(loadInSteps([], file.values().flatMap(entriesIn))).take(), replica);
+        }
       }
-    }
-  });
-});
+    });
+  },
+);
 
-test.each(SIZES)("removals and older rows override a file of %d writes", (count) => {
-  forAll(RUNS, [fc.nat()], (seed) => {
+test.each(SIZES)("removals and older rows override a file of %d writes", async (count) => {
+  await forAll(RUNS, [fc.nat()], (seed) => {
     const [replica, older] = [new Replica(), new Replica()];
     changer(seed, count, [2])([replica]);
     changer(seed + 1, count)([older]);
@@ -173,9 +176,9 @@ test.each(SIZES)("removals and older rows override a file of %d writes", (count)
   });
 });
 
-test("`sorted` yields only current entries, and all unchanged ones, despite compaction", () => {
+test("`sorted` yields only current entries, and all unchanged ones, despite compaction", async () => {
   const count = byTier({ quick: 800, all: 8_000 });
-  forAll(RUNS, [fc.nat()], (seed) => {
+  await forAll(RUNS, [fc.nat()], (seed) => {
     const [change, replica] = [changer(seed, count, [1]), new Replica()];
     // Once these are gone, compaction moves and renumbers the other records.
     const fillers = Array.from({ length: 3 * count }, (_, index) => `n${index} filler`);

@@ -3,7 +3,7 @@
  * strings.
  */
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { TextBytes } from "#base/encoding/utf8.ts";
 import { isUtf8Between } from "#base/encoding/utf8.ts";
 import { runAtOnce } from "#base/scheduling/time-slice.ts";
@@ -38,19 +38,19 @@ const arbitraryEntry: fc.Arbitrary<Entry> = fc
   .map(([head, body]) => ({ ...head, ...body }));
 
 describe("a packed entry", () => {
-  test("returns the fields that it was built from", () => {
-    forAll(1_000, [arbitraryEntry], (entry) => {
+  test("returns the fields that it was built from", async () => {
+    await forAll(1_000, [arbitraryEntry], (entry) => {
       const { key, value, type, expiresAtMs, clientVersion, epoch, sequence } = packed(entry);
       expect(entry).toEqual({ key, value, type, expiresAtMs, clientVersion, epoch, sequence });
       expect(unpacked(packed(entry))).toEqual(entry);
     });
   });
 
-  test("has the same effect on a replica as a string entry, when both kinds are mixed", () => {
+  test("has the same effect on a replica as a string entry, when both kinds are mixed", async () => {
     const given = fc.array(fc.record({ entry: arbitraryEntry, asBytes: fc.boolean() }), {
       maxLength: 60,
     });
-    forAll(500, [given, fc.boolean()], (entries, replaces) => {
+    await forAll(500, [given, fc.boolean()], (entries, replaces) => {
       const [mixed, plain] = [new Replica(), new Replica()];
       for (const { entry, asBytes } of entries) {
         const came = asBytes ? packed(entry) : entry;
@@ -68,11 +68,11 @@ describe("a packed entry", () => {
   });
 });
 
-test("bytes are well-formed UTF-8 exactly when a strict decoder accepts them", () => {
+test("bytes are well-formed UTF-8 exactly when a strict decoder accepts them", async () => {
   const strict = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
   const text = fc.string({ unit: "binary", maxLength: 80 }).map((it) => Buffer.from(it));
   const noise = fc.uint8Array({ maxLength: 5 });
-  forAll(2_000, [text, noise, text], (before, between, after) => {
+  await forAll(2_000, [text, noise, text], (before, between, after) => {
     const bytes = Buffer.concat([Buffer.of(0xff), before, between, after, Buffer.of(0xff)]);
     let takes = true;
     try {

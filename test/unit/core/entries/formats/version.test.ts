@@ -1,5 +1,5 @@
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { compareVersions, formatVersion } from "#core/entries/formats/version.ts";
 
 const version = fc.record({ epoch: fc.nat(5), sequence: fc.nat(5) });
@@ -24,7 +24,7 @@ describe("versions", () => {
     expect(Math.sign(compareVersions({ epoch, sequence }, other))).toBe(sign);
   });
 
-  test("have a total, antisymmetric order", () => {
+  test("have a total, antisymmetric order", async () => {
     const property = fc.property(version, version, version, (a, b, c) => {
       expect(Math.sign(compareVersions(a, b)) + Math.sign(compareVersions(b, a))).toBe(0);
       if (compareVersions(a, b) <= 0 && compareVersions(b, c) <= 0) {
@@ -33,6 +33,6 @@ describe("versions", () => {
       const same = a.epoch === b.epoch && a.sequence === b.sequence;
       expect(compareVersions(a, b) === 0).toBe(same);
     });
-    fc.assert(property);
+    await fc.assert(property);
   });
 });

@@ -1,6 +1,6 @@
 /** Two states have different digests if and only if they differ. */
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { Entry } from "#core/entries/formats/entry.ts";
 import { Digest } from "#core/entries/indexes/digest.ts";
 import { forAll } from "../../../../support/runner/for-all.ts";
@@ -28,20 +28,20 @@ function digestOf(entries: readonly Entry[]): string {
 const BASE: Entry = { key: "key", value: "1", epoch: 1, sequence: 2 };
 
 describe("a digest", () => {
-  test("does not depend on the order", () => {
+  test("does not depend on the order", async () => {
     const shuffled = fc
       .array(entry, { maxLength: 20 })
       .chain((entries) =>
         fc.tuple(fc.constant(entries), fc.shuffledSubarray(entries, { minLength: entries.length })),
       );
-    forAll(100, [shuffled], ([entries, others]) => {
+    await forAll(100, [shuffled], ([entries, others]) => {
       expect(digestOf(others)).toBe(digestOf(entries));
     });
   });
 
-  test("is 16 hexadecimal digits, and 0 for an empty state", () => {
+  test("is 16 hexadecimal digits, and 0 for an empty state", async () => {
     expect(digestOf([])).toBe("0000000000000000");
-    fc.assert(fc.property(fc.array(entry), (all) => /^[0-9a-f]{16}$/.test(digestOf(all))));
+    await fc.assert(fc.property(fc.array(entry), (all) => /^[0-9a-f]{16}$/.test(digestOf(all))));
   });
 
   const changes: readonly [string, Partial<Entry>][] = [
@@ -64,13 +64,13 @@ describe("a digest", () => {
     expect(new Set(digests).size).toBe(4);
   });
 
-  test("distinguishes any two different sets of entries", () => {
+  test("distinguishes any two different sets of entries", async () => {
     const sets = fc.tuple(fc.array(entry, { maxLength: 4 }), fc.array(entry, { maxLength: 4 }));
     const normal = (entries: readonly Entry[]) =>
       entries
         .map(({ key, value, epoch, sequence }) => JSON.stringify([key, value, epoch, sequence]))
         .sort();
-    forAll(cases(2_000), [sets], ([one, other]) => {
+    await forAll(cases(2_000), [sets], ([one, other]) => {
       const same = JSON.stringify(normal(one)) === JSON.stringify(normal(other));
       expect(digestOf(one) === digestOf(other)).toBe(same);
     });

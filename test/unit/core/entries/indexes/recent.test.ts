@@ -1,6 +1,6 @@
 /** Compares the record of recent changes with a simple model. */
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { Entry } from "#core/entries/formats/entry.ts";
 import { Recent } from "#core/entries/indexes/recent.ts";
 import { forAll } from "../../../../support/runner/for-all.ts";
@@ -17,8 +17,8 @@ const COURSE = fc.array(
 );
 
 describe("recent writes", () => {
-  test("give each key's value at every sequence number above the floor", () => {
-    forAll(100, [COURSE], (course) => {
+  test("give each key's value at every sequence number above the floor", async () => {
+    await forAll(100, [COURSE], (course) => {
       const recent = new Recent(0);
       const states: Record<string, Entry>[] = [{}];
       let floor = 0;

@@ -1,6 +1,6 @@
 /** Compares the version index with an array that is sorted on every query. */
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { randomBelow } from "#base/random.ts";
 import { VersionIndex } from "#core/entries/indexes/version-index.ts";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
@@ -63,8 +63,8 @@ const steps = fc.array(
 );
 
 describe("the version index", () => {
-  test("returns the records above any sequence number in order, including ties", () => {
-    fc.assert(
+  test("returns the records above any sequence number in order, including ties", async () => {
+    await fc.assert(
       fc.property(steps, sequence, (all, from) => run(all, from)),
       { numRuns: cases(1_000) },
     );
@@ -81,15 +81,18 @@ describe("the version index", () => {
     ["in large batches", 5_000, (at: number) => 1 + Math.floor(at / 3_000)],
     ["in interleaved batches", 5_000, (at: number) => 1 + (at % 3)],
     ["on both sides of 2^32", 3_000, (at: number) => 2 ** 32 - 5_000 + ((at * 7_919) % 9_973)],
-  ])("stays correct through thousands of changes that arrive %s", (_, records, sequenceAt) => {
-    forAll(cases(5), [fc.integer({ min: 1, max: 99_991 }), fc.nat(9)], (stride, gone) => {
-      const changes = Array.from({ length: 20_000 }, (_unused, at) => ({
-        number: 1 + ((at * stride) % records),
-        sequence: at % 10 < gone - 5 ? null : sequenceAt(at),
-      }));
-      run(changes, sequenceAt(12_345));
-    });
-  });
+  ])(
+    "stays correct through thousands of changes that arrive %s",
+    async (_, records, sequenceAt) => {
+      await forAll(cases(5), [fc.integer({ min: 1, max: 99_991 }), fc.nat(9)], (stride, gone) => {
+        const changes = Array.from({ length: 20_000 }, (_unused, at) => ({
+          number: 1 + ((at * stride) % records),
+          sequence: at % 10 < gone - 5 ? null : sequenceAt(at),
+        }));
+        run(changes, sequenceAt(12_345));
+      });
+    },
+  );
 
   test("keeps a large batch in the order of its numbers, which a search relies on", () => {
     const index = new VersionIndex();
@@ -99,8 +102,8 @@ describe("the version index", () => {
     expect([...index.above(6)]).toEqual(numbers.toSorted((a, b) => a - b));
   });
 
-  test("stays correct while random records are overwritten and removed", () => {
-    forAll(cases(10), [fc.nat(), fc.nat(3)], (seed, gone) => {
+  test("stays correct while random records are overwritten and removed", async () => {
+    await forAll(cases(10), [fc.nat(), fc.nat(3)], (seed, gone) => {
       const random = createSeededRandom(seed);
       const changes = Array.from({ length: 12_000 }, (_unused, at) => ({
         number: 1 + randomBelow(random, 3_000),

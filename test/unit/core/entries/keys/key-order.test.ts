@@ -1,6 +1,6 @@
 /** Compares the key order with UTF-8 byte order. */
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { compareKeys } from "#core/entries/keys/key-order.ts";
 
 const sign = (order: number) => Math.sign(order);
@@ -14,12 +14,12 @@ const key = fc.oneof(
 );
 
 describe("the order of keys", () => {
-  test("is the order of their UTF-8 bytes", () => {
+  test("is the order of their UTF-8 bytes", async () => {
     const property = fc.property(key, key, key, (common, a, b) => {
       expect(sign(compareKeys(a, b))).toBe(byBytes(a, b));
       expect(sign(compareKeys(common + a, common + b))).toBe(byBytes(common + a, common + b));
     });
-    fc.assert(property, { numRuns: 2_000 });
+    await fc.assert(property, { numRuns: 2_000 });
   });
 
   test("differs from UTF-16 order for characters above U+FFFF", () => {

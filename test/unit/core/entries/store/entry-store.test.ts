@@ -1,6 +1,6 @@
 /** Compares the packed store with a map of entries that is sorted on every query. */
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { randomBelow } from "#base/random.ts";
 import type { Entry } from "#core/entries/formats/entry.ts";
 import { compareKeys } from "#core/entries/keys/key-order.ts";
@@ -86,8 +86,8 @@ const step = fc.oneof(
 );
 
 describe("a packed store", () => {
-  test("holds the same as a map, for any keys and values", () => {
-    forAll(cases(300), [fc.array(step, { maxLength: 40 }), key], (steps, first) => {
+  test("holds the same as a map, for any keys and values", async () => {
+    await forAll(cases(300), [fc.array(step, { maxLength: 40 }), key], (steps, first) => {
       const pair = new Pair();
       for (const each of steps) {
         if ("gone" in each) {
@@ -125,8 +125,8 @@ describe("a packed store", () => {
     ["grows and shrinks", 3],
     ["grows", 9],
     ["shrinks", 1],
-  ])("matches the map through thousands of changes while it %s", (_, puts) => {
-    forAll(cases(4), [fc.nat()], (seed) => {
+  ])("matches the map through thousands of changes while it %s", async (_, puts) => {
+    await forAll(cases(4), [fc.nat()], (seed) => {
       const next = numbersFrom(seed);
       const pair = new Pair();
       const keyAt = (at: number) => `key-${String(at).padStart(5, "0")}`;
@@ -212,10 +212,10 @@ describe("a packed store", () => {
 });
 
 describe("iterating over a packed store", () => {
-  test("in key order returns the current next entry, despite inserts and removals", () => {
+  test("in key order returns the current next entry, despite inserts and removals", async () => {
     const writes = fc.array(fc.tuple(fc.nat(2_000), fc.boolean()), { maxLength: 4 });
     const plan = fc.array(writes, { minLength: 1, maxLength: 200 });
-    forAll(cases(30), [plan], (rounds) => {
+    await forAll(cases(30), [plan], (rounds) => {
       const pair = new Pair();
       const keyAt = (at: number) => `k${String(at).padStart(5, "0")}`;
       for (let at = 0; at < 2_000; at += 3) {

@@ -1,20 +1,20 @@
 /** The expiry index, against a sorted list and at the size of a large session store. */
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { ExpiryIndex } from "#core/entries/store/expiry-index.ts";
 import { forAll } from "../../../../support/runner/for-all.ts";
 import { FULL_SUITE } from "../../../../support/runner/tier.ts";
 
 const DAY_MS = 86_400_000;
 
-test("returns the same expiry times as a sorted list, whatever is added and removed", () => {
+test("returns the same expiry times as a sorted list, whatever is added and removed", async () => {
   const change = fc.record({
     record: fc.integer({ min: 1, max: 80 }),
     expiresAtMs: fc.option(fc.nat(50), { nil: undefined, freq: 2 }),
     nowMs: fc.nat(60),
     limit: fc.nat(40),
   });
-  forAll(50, [fc.array(change, { maxLength: 400, size: "max" })], (changes) => {
+  await forAll(50, [fc.array(change, { maxLength: 400, size: "max" })], (changes) => {
     const index = new ExpiryIndex();
     const model = new Map<number, number>();
     for (const { record, expiresAtMs, nowMs, limit } of changes) {

@@ -1,7 +1,8 @@
 /** Leader changes under random schedules. election-world.ts lists the checks. */
 import { describe, expect, onTestFinished, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { injectBug } from "#core/contracts/injected-bug.ts";
+import { runProperty } from "../../../../support/runner/for-all.ts";
 import { cases, FULL_SUITE } from "../../../../support/runner/tier.ts";
 import { ElectionWorld, type Sabotage } from "./election-world.ts";
 
@@ -103,8 +104,8 @@ function keyOf(pick: number): string {
   return KEYS[pick % KEYS.length] as string;
 }
 
-/** Runs schedules until one fails a check. `sabotage` injects a bug. */
-function explore(runs: number, sabotage: Sabotage = {}, options: fc.Parameters<unknown> = {}) {
+/** The property that every schedule passes the checks. `sabotage` injects a bug. */
+function guarantees(sabotage: Sabotage = {}) {
   const seen = { elections: 0, switches: 0 };
   const property = fc.property(schedule, ({ members, writeQuorum, steps }) => {
     const world = new ElectionWorld({ members, writeQuorum: writeQuorum % members, sabotage });
@@ -115,19 +116,17 @@ function explore(runs: number, sabotage: Sabotage = {}, options: fc.Parameters<u
     seen.elections += world.elections;
     seen.switches += world.switches;
   });
-  const result = fc.check(property, { numRuns: runs, ...(options as object) });
-  return { result, seen };
+  return { property, seen };
 }
 
 describe("members whose leader changes", () => {
-  test("keep every guarantee in every schedule, and converge", () => {
-    const { result, seen } = explore(Number(process.env.SCHEDULES ?? cases(200)));
-    if (result.failed) {
-      throw new Error(`${result.errorInstance}\n${fc.defaultReportMessage(result)}`);
-    }
+  test("keep every guarantee in every schedule, and converge", async () => {
+    const numRuns = Number(process.env.SCHEDULES ?? cases(200));
+    const { property, seen } = guarantees();
+    await fc.assert(property, { numRuns });
     // The checks must not pass because nothing happened.
-    expect(seen.elections).toBeGreaterThan(result.numRuns);
-    expect(seen.switches).toBeGreaterThan(result.numRuns);
+    expect(seen.elections).toBeGreaterThan(numRuns);
+    expect(seen.switches).toBeGreaterThan(numRuns);
   }, 600_000);
 });
 
@@ -212,13 +211,13 @@ describe("the checks detect", () => {
     ],
   ];
 
-  test.if(FULL_SUITE).each(faults)("%s", (_, check, sabotage) => {
+  test.if(FULL_SUITE).each(faults)("%s", async (_, check, sabotage) => {
     // Any bug switches the assertions off, which would otherwise fire before the checks. This one
     // is in the engine, which does not run here.
     injectBug("clock-old");
     onTestFinished(() => injectBug(undefined));
-    const { result } = explore(3_000, sabotage, { seed: 7, endOnFailure: true });
-    const error = result.errorInstance;
+    const search = { numRuns: 3_000, seed: 7, endOnFailure: true };
+    const error = (await runProperty(guarantees(sabotage).property, search)).errorInstance;
     expect(error).toBeInstanceOf(Error);
     expect((error as Error).message).toMatch(check);
   });

@@ -3,7 +3,7 @@
  * checked for any messages in any order, including ones that no correct leader would send.
  */
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { Entry } from "#core/entries/formats/entry.ts";
 import { Replica } from "#core/entries/replica.ts";
 import { Follower } from "#core/replication/follower/follower.ts";
@@ -74,7 +74,7 @@ const steps: fc.Arbitrary<Step> = fc.oneof(
 describe("a follower's disk", () => {
   const turns = fc.array(fc.array(steps, { maxLength: 5 }), { maxLength: 40, size: "max" });
 
-  test("matches the in-memory replica after every turn, whatever was received", () => {
+  test("matches the in-memory replica after every turn, whatever was received", async () => {
     let switches = 0;
     const property = fc.property(turns, (taken) => {
       const disk = new DiskModel();
@@ -91,7 +91,7 @@ describe("a follower's disk", () => {
         expect(follower.takeChange()).toBeUndefined();
       }
     });
-    fc.assert(property, { numRuns: cases(500) });
+    await fc.assert(property, { numRuns: cases(500) });
     expect(switches).toBeGreaterThan(cases(300));
   });
 

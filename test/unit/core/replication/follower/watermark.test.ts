@@ -1,6 +1,6 @@
 /** Compares the watermark with a sorted set of everything added. */
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { Watermark } from "#core/replication/follower/watermark.ts";
 import { forAll } from "../../../../support/runner/for-all.ts";
 
@@ -40,8 +40,8 @@ const step = fc.oneof(
 const steps = fc.array(step, { maxLength: 100, size: "max" });
 
 describe("a watermark", () => {
-  test("matches a sorted set of everything added", () => {
-    forAll(300, [fc.nat(10), steps], (first, taken) => {
+  test("matches a sorted set of everything added", async () => {
+    await forAll(300, [fc.nat(10), steps], (first, taken) => {
       const watermark = new Watermark(first);
       const slow = new SortedSet(first);
       for (const each of taken) {
@@ -64,9 +64,9 @@ describe("a watermark", () => {
     });
   });
 
-  test("reports whether raising it would reach a target, without raising it", () => {
+  test("reports whether raising it would reach a target, without raising it", async () => {
     const added = fc.array(fc.integer({ min: 1, max: 20 }));
-    forAll(1_000, [added, fc.nat(22), fc.nat(22)], (sequences, to, goal) => {
+    await forAll(1_000, [added, fc.nat(22), fc.nat(22)], (sequences, to, goal) => {
       const watermark = new Watermark();
       for (const sequence of sequences) {
         watermark.add(sequence);

@@ -1,6 +1,6 @@
 /** Compares the lag clock with a list of every write's time. */
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { LagClock } from "#core/replication/leader/lag.ts";
 
 /** Writes at these intervals, and returns the clock and the time of each write. */
@@ -23,7 +23,7 @@ describe("the lag clock", () => {
   );
   const distances = fc.array(distance, { minLength: 1, maxLength: 300, size: "max" });
 
-  test("is never too small, and at most 5 ms too large", () => {
+  test("is never too small, and at most 5 ms too large", async () => {
     const property = fc.property(distances, fc.nat(1_000), (distancesMs, laterMs) => {
       const { clock, timesMs } = writeAt(distancesMs);
       const newest = timesMs.length;
@@ -35,7 +35,7 @@ describe("the lag clock", () => {
         expect(reportedMs - trueMs).toBeLessThan(5);
       }
     });
-    fc.assert(property, { numRuns: 200 });
+    await fc.assert(property, { numRuns: 200 });
   });
 
   test("is 0 for a follower that has everything", () => {

@@ -3,7 +3,7 @@
  * that could win an election must have every committed write.
  */
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { Entry } from "#core/entries/formats/entry.ts";
 import {
   QUORUM_KEY,
@@ -13,6 +13,7 @@ import {
 } from "#core/entries/group/quorum-entry.ts";
 import { Replica } from "#core/entries/replica.ts";
 import { Leader } from "#core/replication/leader/leader.ts";
+import { runProperty } from "../../../../support/runner/for-all.ts";
 
 /** A leader and what each follower holds. */
 class Changing {
@@ -235,13 +236,13 @@ const step = fc.oneof(
 );
 
 describe("quorum changes", () => {
-  const run = (force: boolean) => {
+  const neverLoses = (force: boolean) => {
     const schedule = fc.record({
       followers: fc.integer({ min: 1, max: 4 }),
       writeQuorum: fc.nat(4),
       steps: fc.array(step, { maxLength: 60, size: "max" }),
     });
-    const property = fc.property(schedule, ({ followers, writeQuorum, steps }) => {
+    return fc.property(schedule, ({ followers, writeQuorum, steps }) => {
       const group = new Changing(followers, Math.min(writeQuorum, followers));
       for (const each of steps) {
         if (each.kind === "write") {
@@ -262,17 +263,15 @@ describe("quorum changes", () => {
       const { writes, elections, target } = group.leader.quorum;
       expect([writes, elections]).toEqual([target, target]);
     });
-    return fc.check(property, { numRuns: 1_000, endOnFailure: true });
   };
+  const parameters = { numRuns: 1_000, endOnFailure: true };
 
-  test("never let a set of nodes win an election without every committed write", () => {
-    const found = run(false);
-    if (found.failed) {
-      throw new Error(`${found.errorInstance}\n${fc.defaultReportMessage(found)}`);
-    }
+  test("never let a set of nodes win an election without every committed write", async () => {
+    await fc.assert(neverLoses(false), parameters);
   });
 
-  test("lose writes when each of them is forced", () => {
-    expect(String(run(true).errorInstance)).toMatch(/can win an election/);
+  test("lose writes when each of them is forced", async () => {
+    const { errorInstance } = await runProperty(neverLoses(true), parameters);
+    expect(String(errorInstance)).toMatch(/can win an election/);
   });
 });

@@ -1,6 +1,6 @@
 /** Compares pending writes with a model that keeps a set of holders for each write. */
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { FOLLOWERS_MAX, PendingWrites } from "#core/replication/leader/pending-writes.ts";
 
 const FOLLOWERS = 4;
@@ -148,7 +148,7 @@ function take(pending: PendingWrites<string>, slow: ReferenceModel, each: Step, 
 }
 
 describe("pending writes", () => {
-  test("are committed, abandoned and discarded as in the reference model", () => {
+  test("are committed, abandoned and discarded as in the reference model", async () => {
     const steps = fc.array(step, { maxLength: 120, size: "max" });
     const property = fc.property(steps, (taken) => {
       const pending = new PendingWrites<string>(0);
@@ -164,7 +164,7 @@ describe("pending writes", () => {
         }
       });
     });
-    fc.assert(property, { numRuns: 300 });
+    await fc.assert(property, { numRuns: 300 });
   });
 
   test("report which followers hold each committed write", () => {

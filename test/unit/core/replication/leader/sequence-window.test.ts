@@ -1,7 +1,7 @@
 /** Compares the ring buffer, which is indexed by consecutive sequence numbers, with a plain map. */
 import { edenGC, fullGC, heapStats } from "bun:jsc";
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { SequenceWindow } from "#core/replication/leader/sequence-window.ts";
 
 /** Zero, and values just below the limits of 32-bit integers and of safe integers. */
@@ -17,7 +17,7 @@ function objectCount(): number {
 }
 
 describe("a sequence window", () => {
-  test("holds the same items as a map, and reports the first", () => {
+  test("holds the same items as a map, and reports the first", async () => {
     // Adds are more frequent than deletes so that the window grows. Occasionally it is cleared.
     const step = fc.oneof(
       { weight: 6, arbitrary: fc.constant("add" as const) },
@@ -58,7 +58,7 @@ describe("a sequence window", () => {
         }
       }
     });
-    fc.assert(property, { numRuns: 100 });
+    await fc.assert(property, { numRuns: 100 });
   });
 
   test("adds only the next sequence number, and deletes only what it holds", () => {

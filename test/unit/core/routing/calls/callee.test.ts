@@ -1,6 +1,6 @@
 /** How a callee stops, and how it treats callers that are faulty or not nodes at all. */
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { ByteWriter } from "#base/encoding/codec.ts";
 import type { CallsMessage } from "#core/contracts/protocol/messages.ts";
 import type { TransactionAnswer } from "#core/contracts/requests/transaction.ts";
@@ -130,7 +130,7 @@ describe("a callee", () => {
   test("survives any damage to a batch, and keeps serving other links", async () => {
     const { world } = started();
     const damage = fc.array(fc.tuple(fc.nat(), fc.nat(255)), { minLength: 1, maxLength: 4 });
-    fc.assert(
+    await fc.assert(
       fc.property(damage, fc.nat(9), (changes, cut) => {
         const bytes = batchOf(1, 2);
         for (const [at, byte] of changes) bytes[at % bytes.length] = byte;

@@ -1,7 +1,7 @@
 /** Calls that no listener would make, such as damaged ones, must not harm a real leader. */
 
 import { expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { silentLogger } from "#base/logging/log.ts";
 import type { Operation } from "#core/contracts/requests/operations.ts";
 import type { Transaction } from "#core/contracts/requests/transaction.ts";
@@ -48,7 +48,7 @@ test("any transaction gets a result, without a bug at the leader or its follower
   const forward = cluster.forwardFor(cluster.otherThan(primary).worker.node);
   const kinds = new Set<string>();
   const numRuns = byTier({ quick: 1_000, all: 4_000 });
-  for (const asked of fc.sample(transaction, { numRuns, seed: 1 })) {
+  for (const asked of await fc.sample(transaction, { numRuns, seed: 1 })) {
     kinds.add((await cluster.outcome(forward.execute(primary.address, asked))).kind);
     expect({ asked, errors }).toEqual({ asked, errors: [] });
   }

@@ -1,6 +1,6 @@
 /** Key paths, and the conversions between stored values, the display and the editor. */
 import { describe, expect, test } from "bun:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { memberTexts } from "#base/encoding/json-text.ts";
 import { verdictOf } from "#server/console/keys/entry.ts";
 import { fromHex, hexDump, toHex } from "#server/console/keys/hex.ts";
@@ -29,13 +29,13 @@ describe("a key's path", () => {
     expect(pathOfKey(base, key, query)).toBe(path);
   });
 
-  test("round-trips for any key", () => {
+  test("round-trips for any key", async () => {
     const roundTrips = fc.property(fc.string({ minLength: 1, unit: "grapheme" }), (key) => {
       const url = new URL(pathOfKey("", key), "http://node");
       const named = url.searchParams.get("key");
       expect(named ?? decodeURIComponent(url.pathname.slice("/kv/".length))).toBe(key);
     });
-    fc.assert(roundTrips, SEEDED);
+    await fc.assert(roundTrips, SEEDED);
   });
 
   test("leads through each delimiter after the root", () => {
@@ -66,13 +66,13 @@ describe("JSON", () => {
     expect(compactJson(formatJson(json))).toBe(json);
   });
 
-  test("is laid out as JSON.stringify does", () => {
+  test("is laid out as JSON.stringify does", async () => {
     const agrees = fc.property(fc.jsonValue(), (value) => {
       const formatted = JSON.stringify(value, null, 2);
       expect(formatJson(JSON.stringify(value))).toBe(formatted);
       expect(splitAtNames(formatted).join("")).toBe(formatted);
     });
-    fc.assert(agrees, SEEDED);
+    await fc.assert(agrees, SEEDED);
   });
 
   test("is formatted only as far as it is shown, however deep it is", () => {

@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { appendFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { openInput, type TextInput } from "#tools/cli/import/open-input.ts";
 import { readFile } from "#tools/cli/import/read-file.ts";
 import { importFiles } from "../../../../support/in-process/import-files.ts";
@@ -61,7 +61,7 @@ test("names and values keep their text, whatever escapes precede them", async ()
     fc.array(scalar, { maxLength: 3 }).map((all) => `[ ${all}]`),
   );
   await fc.assert(
-    fc.asyncProperty(fc.array(value), async (values) => {
+    fc.property(fc.array(value), async (values) => {
       const content = `{${values.map((text, index) => `"\ufeff${index}":${text}`)}}`;
       const expected = values.map((text, index) => ({ key: `\ufeff${index}`, value: text }));
       expect(await read("a.json", content)).toEqual(expected);
