@@ -15,6 +15,9 @@ export const LEASE_MS = 160;
  */
 export const LEASE_WAIT_MS = 240;
 
+/** The least time before its end at which a lease is renewed. */
+const MARGIN_MS_MIN = LEASE_MS / 4;
+
 interface SentRound {
   readonly round: number;
   readonly atMs: number;
@@ -29,14 +32,16 @@ export class Lease {
   /** The end by the wall clock, which unlike the monotonic one runs while the machine sleeps. */
   #endsAtTimeOfDayMs = Number.NEGATIVE_INFINITY;
   #renewsAtMs = Number.POSITIVE_INFINITY;
+  /** Twice the time that the last confirmation took, because each renewal costs all nodes CPU. */
+  #marginMs = LEASE_MS / 2;
 
   constructor(parts: SendingParts) {
     this.#parts = parts;
   }
 
   /**
-   * Whether this leader certainly has every write that has been acknowledged so far. A call in the
-   * second half of the lease renews it, so steady reads never wait, and an idle group is silent.
+   * Whether this leader certainly has every write that has been acknowledged so far. A call near
+   * the end of the lease renews it, so steady reads never wait, and an idle group is silent.
    * Every GET calls this, so it must not allocate.
    */
   holds(): boolean {
@@ -57,18 +62,20 @@ export class Lease {
     const unconfirmed = this.#unconfirmed;
     while ((unconfirmed[0]?.atMs ?? atMs) + LEASE_MS <= atMs) unconfirmed.shift();
     unconfirmed.push({ round, atMs, timeOfDayMs: clock.timeOfDayMs() });
-    this.#renewsAtMs = atMs + LEASE_MS / 2;
+    this.#renewsAtMs = atMs + LEASE_MS - this.#marginMs;
   }
 
   /** Extends the lease by the heartbeats that are now confirmed. */
   acknowledged(): void {
-    const { leader } = this.#parts;
+    const { leader, clock } = this.#parts;
     for (let sent = this.#unconfirmed[0]; sent !== undefined; sent = this.#unconfirmed[0]) {
       // The R nodes that may confirm a single read are too few: an election can do without them.
       if (leader.confirmations(sent.round) <= leader.writeQuorum) return;
       this.#unconfirmed.shift();
       this.#endsAtMs = sent.atMs + LEASE_MS;
       this.#endsAtTimeOfDayMs = sent.timeOfDayMs + LEASE_MS;
+      const tookMs = clock.nowMs() - sent.atMs;
+      this.#marginMs = Math.min(Math.max(2 * tookMs, MARGIN_MS_MIN), LEASE_MS / 2);
     }
   }
 }
