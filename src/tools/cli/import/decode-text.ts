@@ -1,6 +1,7 @@
 /** Turns a file into UTF-8. Its encoding is that of its byte-order mark, --encoding, or UTF-8. */
 import { isUtf8 } from "node:buffer";
 import iconv from "iconv-lite";
+import { succeeds } from "#base/attempt.ts";
 import { UsageError } from "#base/process/exit-code.ts";
 import { ByteFile } from "./byte-file.ts";
 import { WrongFile } from "./input-file.ts";
@@ -43,25 +44,20 @@ export async function decodeText(bytes: ByteFile, given: string | undefined): Pr
 /** Marks an invalid character, and is never part of UTF-8. */
 const INVALID = Uint8Array.of(0xff);
 
+/** Ends with INVALID at the first bytes that are not text in this encoding. */
 function* transcode(file: ByteFile, encoding: string): Generator<Uint8Array> {
-  const decoder = iconv.getDecoder(encoding);
-  // iconv-lite writes U+FFFD for invalid bytes, except in UTF-16. There it keeps lone surrogates
-  // and drops an odd last byte, and U+FFFD is a character of the text.
-  const isUtf16 = /^(utf-?16|ucs-?2)/i.test(encoding);
-  const invalid = isUtf16 ? /\p{Surrogate}/u : /[\ufffd\p{Surrogate}]/u;
-  const encode = (text: string) => {
-    const at = text.search(invalid);
-    return at === -1 ? Buffer.from(text) : Buffer.concat([Buffer.from(text.slice(0, at)), INVALID]);
-  };
-  let held = "";
+  const strict = iconv.getDecoder(encoding, { fatal: true });
+  // The error of the strict decoder has no position, so a second one marks that with U+FFFD.
+  const marking = iconv.getDecoder(encoding);
   for (const bytes of file.chunks()) {
-    const text = held + decoder.write(bytes);
-    // The next chunk may complete a surrogate pair.
-    held = /[\ud800-\udbff]/.test(text.slice(-1)) ? text.slice(-1) : "";
-    yield encode(text.slice(0, text.length - held.length));
+    const text = marking.write(bytes);
+    if (!succeeds(() => strict.write(bytes))) {
+      yield Buffer.concat([Buffer.from(text.replace(/\ufffd.*/s, "")), INVALID]);
+      return;
+    }
+    yield Buffer.from(text);
   }
-  yield encode(held + (decoder.end() ?? ""));
-  if (isUtf16 && file.size % 2 === 1) yield INVALID;
+  yield succeeds(() => strict.end()) ? Buffer.from(marking.end() ?? "") : INVALID;
 }
 
 /** Throws WrongFile unless all of the file was valid text. */
