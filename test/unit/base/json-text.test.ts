@@ -58,7 +58,7 @@ describe("a number is accepted if parsing it as a double preserves its value", (
     await fc.assert(fc.property(doubles, (number) => isKeptByDouble(JSON.stringify(number))));
   });
 
-  test("an integer is accepted exactly when it survives a round trip through a double", async () => {
+  test("an integer is accepted exactly when it survives conversion to a double", async () => {
     const wholes = fc.bigInt({ min: -(2n ** 70n), max: 2n ** 70n });
     await forAll(100, [wholes], (whole) => {
       const double = Number(whole);

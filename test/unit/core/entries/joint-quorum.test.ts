@@ -43,7 +43,7 @@ describe("the first step of a change", () => {
     expect(jointQuorum(from, target, assumed)).toEqual(joint);
   });
 
-  test("never lets a write use a lower quorum than an election assumes, for any changes", async () => {
+  test("never lets a write use a lower quorum than an election assumes", async () => {
     const targets = fc.array(fc.nat(6), { minLength: 1, maxLength: 8 });
     await forAll(100, [fc.nat(6), targets], (first, wanted) => {
       let quorum = stableQuorum(first);

@@ -116,7 +116,7 @@ describe("a replica", () => {
     });
   });
 
-  test("returns the entries above a sequence number, also after more writes and queries", async () => {
+  test("returns the entries above a sequence number, also after writes and queries", async () => {
     const bounds = fc.tuple(fc.nat(60), fc.nat(70));
     await forAll(cases(500), [arrivals, bounds], ({ one }, [from, upTo]) => {
       const half = one.slice(0, one.length / 2);

@@ -22,7 +22,7 @@ function keysOf(steps: readonly CheckpointStep[], side: number): string[] {
   return steps.filter((step) => step.side === side).flatMap(({ keys }) => keys);
 }
 
-test("every key of every snapshot appears once and in order, and the work is as estimated", async () => {
+test("every key of every snapshot appears once and in order, with the estimated work", async () => {
   const keys = fc.uniqueArray(fc.string({ maxLength: 4 }), { maxLength: 700, size: "max" });
   await forAll(50, [keys, keys], (one, two) => {
     const sides = new Map([one, two].map((side, index) => [index + 3, side]));

@@ -23,7 +23,7 @@ const arbitraryWays = fc.array(fc.constantFrom(true, true, false), {
   maxLength: 14,
 });
 
-test("a database that is older than its log is refused, or recovers all logged commits", async () => {
+test("a database older than its log is refused, or recovers all logged commits", async () => {
   let refused = 0;
   await fc.assert(
     fc.property(arbitraryWays, fc.constantFrom(...SPANS), (ways, span) => {

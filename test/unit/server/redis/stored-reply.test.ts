@@ -25,7 +25,7 @@ test("a string of any length takes the fast path", () => {
   }
 });
 
-test("the fast path gives the same reply, and declines only tombstones and JSON escapes", async () => {
+test("the fast path gives the same reply, and declines only tombstones and escapes", async () => {
   const property = fc.property(arbitraryBody, (write) => {
     const { value, type } = write;
     const declines = value === undefined || (type === undefined && /^".*\\/s.test(value));

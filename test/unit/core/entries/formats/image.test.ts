@@ -176,7 +176,7 @@ test.each(SIZES)("removals and older rows override a file of %d writes", async (
   });
 });
 
-test("`sorted` yields only current entries, and all unchanged ones, despite compaction", async () => {
+test("`sorted` yields only current entries, and all unchanged, despite compaction", async () => {
   const count = byTier({ quick: 800, all: 8_000 });
   await forAll(RUNS, [fc.nat()], (seed) => {
     const [change, replica] = [changer(seed, count, [1]), new Replica()];

@@ -46,7 +46,7 @@ describe("a packed entry", () => {
     });
   });
 
-  test("has the same effect on a replica as a string entry, when both kinds are mixed", async () => {
+  test("has the same effect on a replica as a string entry, when both are mixed", async () => {
     const given = fc.array(fc.record({ entry: arbitraryEntry, asBytes: fc.boolean() }), {
       maxLength: 60,
     });
