@@ -46,17 +46,23 @@ test("forwarded writes are applied once and get their replies, through two failo
     const subscriber = stack.use(dial(alive[0]!));
     expect(await subscriber.ask("FLUSHALL")).toBe(OK);
     await subscriber.ask("SUBSCRIBE news");
-    const count = 200;
+    const [count, failsAt] = [200, 50];
     await Promise.all(
       counters(alive[0]!, stack).map(async (increment, index) => {
         for (let value = 1; value <= count; value++) {
-          if (index === 0 && value === 50) leader.kill(signal);
+          if (index === 0 && value === failsAt) leader.kill(signal);
           expect(await increment()).toBe(`:${value}\r\n`);
         }
       }),
     );
     for (const value of times(count, (index) => index + 1)) {
-      expect(await subscriber.reply()).toEndWith(`\r\n${value}\r\n`);
+      const message = await subscriber.reply();
+      // A few seconds after the leader's death, the node closes its subscribers' connections.
+      if (message === "" && value >= failsAt) {
+        await alive[0]!.untilPrinted("messages.missed");
+        break;
+      }
+      expect(message).toEndWith(`\r\n${value}\r\n`);
     }
   }
 });
