@@ -58,6 +58,12 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} reports that acknowledged writes may have been lost."
           action: "Run `kvnode status --node {{ $labels.instance }}` for details. Once you have checked the data, restart that node to clear the alert."
+      - alert: KvnodeRemovalReported
+        expr: kvnode_ignored_removal_reports > 0
+        labels: { severity: page }
+        annotations:
+          summary: "A node outside the group of {{ $labels.instance }} reports that members were removed, and may be taking writes of its own."
+          action: "Run `kvnode status --node {{ $labels.instance }}` to see which node. If it is a copy or was left behind, switch it off."
       - alert: KvnodePartitionsLost
         expr: increase(kvnode_cluster_events_total{type="began_anew"}[1h]) > 0
         labels: { severity: page }

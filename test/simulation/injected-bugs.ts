@@ -64,6 +64,9 @@ const MEMBERSHIP_BUGS = {
 export const CARELESS_BUGS = {
   "removed-counts": "the old data of a removed node shows that the live nodes were rolled back",
   "removal-unheard": "a leader goes on after another node has reported its removal",
+  "unlisted-believed": "a node believes a report of its removal from an unlisted address",
+  "restart-unadvised": "a node that has heard of its removal only advises to join the reporter",
+  "joins-undecided": "AUTO_JOIN replaces the data of a node that has led since its removal",
   "founds-unasked": "with AUTO_JOIN, empty nodes create a group while a node in MEMBERS is silent",
   "stranger-stops": "a leaderless node that a running group does not list stops that group",
   "doubt-unsaved": "a node that can't tell which of its writes are lost drops its data unsaved",

@@ -138,6 +138,7 @@ const OF_NODES_AND_WORKERS = [
   "member.applying",
   "member.joined",
   "member.refused",
+  "removal.ignored",
   "follower.stale",
   "follower.snapshot",
   "follower.image",

@@ -102,6 +102,7 @@ const SENTENCES: Partial<Record<LogEvent, string>> = {
   "member.returned": "The node was added again, and has dropped its old data.",
   "member.joined": "{address} asked to join, and is catching up.",
   "member.refused": "{address} asks to join, but can't be added.",
+  "removal.ignored": "{reporter} is no member, but reports that members were removed.",
   "controller.heard": "The controller accepted this worker.",
   "controller.lost": "The controller is not responding.",
   "controller.back": "The controller is responding again.",

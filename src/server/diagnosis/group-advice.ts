@@ -29,6 +29,7 @@ import {
 import { pairWarnings } from "./pairs.ts";
 import { pendingQuorumNotes } from "./pending-quorum.ts";
 import { type Answering, planRecovery, type Recovery, rolledBackOf, votersOf } from "./recovery.ts";
+import { choiceOfSides, removalWarnings } from "./removals.ts";
 import { resourceWarnings } from "./resources.ts";
 
 const ACCEPT_LOSS = "accept that acknowledged writes may be lost";
@@ -46,6 +47,8 @@ const correctLinks = () =>
  */
 export function recoveryAdvice(group: Group, flags: TlsFlags): Note | undefined {
   const advice = adviceWithoutWaiting(group, flags);
+  const choice = advice && choiceOfSides(group);
+  if (choice !== undefined) return choice;
   // The advice assumes that silent nodes are stopped, and that responding ones can connect to each
   // other. Neither holds if nodes reject each other's links.
   if (advice !== undefined && refusalsIn(group).length > 0) return note(correctLinks());
@@ -395,6 +398,7 @@ export function notesOf(group: Group, flags: TlsFlags): Note[] {
     ...[...Map.groupBy(refusals, ({ to, reason }) => `${to}: ${reason}`)].map(([what, same]) =>
       note(`No link from ${list(same.map(({ from }) => named(from)))} to ${what}.`),
     ),
+    ...removalWarnings(group),
     ...pairWarningsOf(group),
     ...clockWarnings(nodes),
     waitingNote(group, flags),

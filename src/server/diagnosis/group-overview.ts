@@ -111,6 +111,10 @@ export function groupHeadline(group: Group): Finding {
     const sentence = "The warnings below say which.";
     return { tone: "bad", title: "Writes may have been lost.", sentence };
   }
+  if (statuses.some(({ ignoredReports }) => ignoredReports !== undefined)) {
+    const sentence = "The warnings below say which node.";
+    return { tone: "warn", title: "A node outside the group reports removals.", sentence };
+  }
   return unlessCut(withLeader(leader.status, members), pairWarningsOf(group));
 }
 

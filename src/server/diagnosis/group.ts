@@ -58,7 +58,7 @@ export interface Group {
 
 /** Relates the nodes' responses to each other. `entryNode` is the one that was asked first. */
 export function groupOf(entryNode: Member | undefined, nodes: readonly Member[]): Group {
-  const members = withoutRemoved(nodes);
+  const members = withoutRemoved(entryNode, nodes);
   const leader = leaderAmong(members);
   const views = new Map(leader?.status?.followers.map((view) => [view.address, view]));
   const names = new Map(members.flatMap(({ status }) => Object.entries(status?.names ?? {})));
@@ -79,18 +79,30 @@ export function groupOf(entryNode: Member | undefined, nodes: readonly Member[])
 }
 
 /**
- * Drops removed nodes, except one that was added again and needs an operator. Also drops the silent
- * nodes that only a removed node still lists as members.
+ * Drops removed nodes, except those that the group still lists as voters, and those that need an
+ * operator. Also drops the silent nodes that only a removed node still lists as members.
  */
-function withoutRemoved(nodes: readonly Member[]): readonly Member[] {
+function withoutRemoved(entryNode: Member | undefined, nodes: readonly Member[]): Member[] {
   const current = nodes.filter(({ status }) => !status?.removed);
   const listed = new Set(current.flatMap(addressesOf));
-  if (listed.size === 0) return current;
+  const voters = listedVoters(current);
   const learners = current.flatMap(({ status }) => status?.learners ?? []);
-  return nodes.filter(({ address, status }) =>
-    status?.removed
-      ? status.cause?.empty !== undefined && learners.includes(address)
-      : status !== undefined || listed.has(address),
+  const hasEntryHeard = entryNode?.status?.cause?.reporter !== undefined;
+  return nodes.filter(({ address, status }) => {
+    if (!status?.removed) return status !== undefined || listed.size === 0 || listed.has(address);
+    const { empty, reporter } = status.cause ?? {};
+    const isStuck = empty !== undefined && learners.includes(address);
+    // To keep the entry node's side, an operator must restart the nodes that have heard the same.
+    const isOnSameSide = hasEntryHeard && reporter !== undefined && address !== entryNode?.address;
+    return voters.includes(address) || isStuck || isOnSameSide;
+  });
+}
+
+/** The voters according to the leader, or else to any node that was not removed. */
+export function listedVoters(nodes: readonly Member[]): string[] {
+  const leader = leaderAmong(nodes);
+  return (leader ? [leader] : nodes).flatMap(({ status }) =>
+    status === undefined || status.removed ? [] : status.members,
   );
 }
 

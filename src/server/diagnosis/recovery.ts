@@ -49,7 +49,10 @@ export function planRecovery(members: readonly Member[], leader: Answering): Rec
   const { members: addresses, durable } = leader.status;
   const writeQuorum = leader.status.writeQuorum ?? 0;
   // Ignore nodes that have moved: they respond here, but not at the address that the members use.
-  const listed = members.filter(({ address }) => addresses.includes(address));
+  // A node that counts itself as removed helps no more than a silent one.
+  const listed = members.filter(
+    ({ address, status }) => addresses.includes(address) && !status?.removed,
+  );
   const silent = addresses.filter((one) => {
     return !listed.some(({ address, status }) => address === one && status !== undefined);
   });

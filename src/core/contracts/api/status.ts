@@ -135,6 +135,9 @@ export const MEMBER_STATUS = {
   ),
   savedFiles: rare(texts([], "The files of lost writes in the node's directory.")),
   removed: optional(flag(false, "Whether the node was removed from its group.")),
+  ignoredReports: rare(
+    textsByName({}, "By address, a warning about each non-member that reports removals."),
+  ),
   names: optional(
     textsByName({ [FOLLOWER_URL]: "follower1" }, "The other members' names, if known."),
   ),
@@ -227,6 +230,9 @@ const CAUSE = object(
     members: rare(
       texts([LEADER_URL, FOLLOWER_URL], "The group that a second group's nodes can join."),
     ),
+    reporter: rare(text(LEADER_URL, "The node from which this one has heard of its removal.")),
+    otherSide: rare(texts([LEADER_URL], "The nodes to switch off to keep this node's data.")),
+    mustChoose: rare(flag(true, "It has gone on since its removal, so a person must choose.")),
     cannotForward: rare(flag(true, "It hears its leader, but can't connect to it.")),
     behind: rare(flag(true, "The only problem is that some replicas are not up to date.")),
   },

@@ -35,6 +35,8 @@ export interface GroupMember {
   /** The member's NODE_ID when the leader last saw it, or "" if the leader never has. */
   readonly name: string;
   readonly role: MemberRole;
+  /** Set if AUTO_JOIN has added the member, and not a person. */
+  readonly isAutomatic?: true;
 }
 
 /**

@@ -8,7 +8,6 @@ import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
 import { generationOf } from "../../entries/formats/epoch.ts";
 import { assertRule } from "../assert-rule.ts";
 import { LeaderClock } from "../clock/leader-clock.ts";
-import * as advice from "../membership/advice.ts";
 import { type Campaign, newGroup } from "./campaign.ts";
 import { type CampaignOutcome, Candidate } from "./candidate.ts";
 import type { CandidateRoleHost } from "./hosts.ts";
@@ -148,7 +147,7 @@ export class CandidateRole {
     const { roster } = this.#state;
     const campaign = this.candidate?.campaign;
     if (roster.removed && INJECTED_BUG !== "removed-gets-votes") {
-      this.fail(refusal("not_member", advice.removed(this.#state.options.hello).reason));
+      this.fail(refusal("not_member", roster.removalAdvice.reason));
     } else if (campaign !== undefined) {
       this.stop();
       this.start({ ...campaign, ...roster.place });

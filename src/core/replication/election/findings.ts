@@ -16,6 +16,8 @@ import type {
 import type { VoteState } from "../../contracts/protocol/replica-state.ts";
 import type { Link } from "../../links/network.ts";
 import * as advice from "../membership/advice.ts";
+import { IgnoredReports } from "../membership/ignored-reports.ts";
+import * as reports from "../membership/removal-reports.ts";
 import * as replies from "../membership/replies.ts";
 import {
   areForcedApart,
@@ -24,13 +26,17 @@ import {
   lineageOf,
   mayLackWrites,
 } from "../rollback/history.ts";
+import { compareProgress } from "../rollback/positions.ts";
 import { revealsRollback } from "../rollback/rollback-check.ts";
 import { see } from "../votes.ts";
 import type { CandidateRole } from "./candidate-role.ts";
 import type { RolesHost } from "./hosts.ts";
 import type { LeaderRole } from "./leader-role.ts";
 
+type Reply = Extract<AnswerMessage, { type: "state" | "vote" }>;
+
 export class Findings {
+  readonly ignoredReports: IgnoredReports;
   readonly #state: RolesHost;
   readonly #leaderRole: Readonly<LeaderRole>;
   readonly #candidateRole: Readonly<CandidateRole>;
@@ -42,6 +48,7 @@ export class Findings {
     candidateRole: Readonly<CandidateRole>,
   ) {
     this.#state = state;
+    this.ignoredReports = new IgnoredReports(state.options);
     this.#leaderRole = leaderRole;
     this.#candidateRole = candidateRole;
   }
@@ -49,6 +56,11 @@ export class Findings {
   /** The members of another group that was meant to be the same as this node's. Never cleared. */
   get otherGroup(): readonly string[] | undefined {
     return this.#otherGroup;
+  }
+
+  tick(): void {
+    const state = this.#state;
+    this.ignoredReports.prune((from) => state.roster.removed || replies.isListed(state, from));
   }
 
   /** Checks a message from a leader or candidate, on a link that the sender opened. */
@@ -79,7 +91,8 @@ export class Findings {
     if (message.type !== "state" && message.type !== "vote") return true;
     const state = this.#state;
     if (state.options.copy === 0) {
-      this.#checkForRemoval(message);
+      if (this.#ignores(address, message)) return false;
+      this.#checkForRemoval(address, message);
       if (state.leader === undefined && replies.isAbandoned(state, message.voteState)) return false;
       const isElection = state.leader === undefined || message.type === "vote";
       if (!isElection && !replies.isTrusted(state, address, message)) return true;
@@ -91,7 +104,8 @@ export class Findings {
   /** Checks the state that a node has reported when it was asked outside an election. */
   overheard(address: string, reply: StateMessage): void {
     const state = this.#state;
-    this.#checkForRemoval(reply);
+    if (!this.#ignores(address, reply)) this.#checkForRemoval(address, reply);
+    else if (!this.#isOldCopyFor(reply.voteState)) return;
     // An empty node has nothing to lose, and must learn of any group that exists.
     if (state.kept.epoch > 0 && !replies.isTrusted(state, address, reply)) return;
     if (reply.identity?.groupId === state.record.identity?.groupId) {
@@ -100,9 +114,10 @@ export class Findings {
     this.#checkForRollback(reply);
   }
 
-  /** Checks the state of a node outside the group, which this leader has asked. */
+  /** Checks the state of a node outside the group, which this node has asked. */
   probed(address: string, reply: StateMessage): void {
-    this.#checkForRemoval(reply);
+    if (this.#ignores(address, reply)) return;
+    this.#checkForRemoval(address, reply);
     const state = this.#state;
     if (state.leader && replies.showsRival(state, address, reply)) this.#stopWrites(reply);
   }
@@ -133,20 +148,53 @@ export class Findings {
     options.logger.error("group.duplicate", { reason });
   }
 
-  /** Stops leading, campaigning and following if the reply reports this node's removal. */
-  #checkForRemoval(reply: Extract<AnswerMessage, { type: "state" | "vote" }>): void {
-    const state = this.#state;
-    const { roster, record, options } = state;
+  #isOfGroup(reply: Reply): boolean {
     // A node of another group would not vote.
-    const isOurs = reply.type === "vote" || reply.identity?.groupId === record.identity?.groupId;
-    if (!isOurs || roster.hasHeardOfRemoval || !replies.reportsRemoval(state, reply.voteState)) {
-      return;
-    }
+    return (
+      reply.type === "vote" || reply.identity?.groupId === this.#state.record.identity?.groupId
+    );
+  }
+
+  /**
+   * Whether the reply reports removals from an address that this node's group does not list. Its
+   * members, epochs and positions then belong to another history, and must not spread in this one.
+   */
+  #ignores(address: string, reply: Reply): boolean {
+    const report = this.#isOfGroup(reply)
+      ? reports.ignoredReportOf(this.#state, address, reply.voteState)
+      : undefined;
+    this.ignoredReports.note(address, report);
+    return report !== undefined;
+  }
+
+  /**
+   * Whether this node runs on an earlier state of the sender's own history, and had confirmed more.
+   * That counts even from an ignored reporter, or an old copy from before the group replaced all
+   * its members would lead. A node that has gone on since its restore is spared.
+   */
+  #isOldCopyFor(sender: VoteState): boolean {
+    const { record, voteState, follower, leader, empty } = this.#state;
+    const { slot, positions = [] } = sender.provenance ?? {};
+    if (empty || leader !== undefined || follower.core.loading || slot === record.slot)
+      return false;
+    const seen = positions.find(({ incarnation }) => incarnation === record.incarnation);
+    const isBehind = seen !== undefined && compareProgress(seen, voteState) > 0;
+    return isBehind && !reports.hasOutlivedRemoval(voteState, reports.historyOf(sender));
+  }
+
+  /** Stops leading, campaigning and following if the reply reports this node's removal. */
+  #checkForRemoval(address: string, reply: Reply): void {
+    const state = this.#state;
+    const { roster, options } = state;
+    if (!this.#isOfGroup(reply) || !replies.reportsRemoval(state, reply.voteState)) return;
     if (state.leader !== undefined && INJECTED_BUG === "removal-unheard") return;
+    const isRepeated = roster.hasHeardOfRemoval;
+    if (isRepeated && !replies.isListed(state, address)) return;
     roster.hear(reply.voteState.quorum.membership);
-    roster.hasHeardOfRemoval = true;
-    if (INJECTED_BUG === "removed-gets-votes") return;
-    const { reason } = advice.removed(options.hello);
+    // Keep the advice up to date, because the reporter's side may gain and lose members.
+    roster.believe(reports.reportOf(state, address, reply.voteState));
+    if (isRepeated || INJECTED_BUG === "removed-gets-votes") return;
+    const { reason } = roster.removalAdvice;
     if (this.#mayHaveLostWrites(reply.voteState)) {
       state.possibleLoss(
         "This node has led while another part of its group removed it. The group lacks any " +

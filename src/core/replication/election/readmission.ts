@@ -7,6 +7,7 @@ import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
 import type { LeadMessage } from "../../contracts/protocol/messages.ts";
 import { hasNeverVoted, isRemoved, memberAt } from "../../entries/group/membership.ts";
 import type { Link } from "../../links/network.ts";
+import { hasOutlivedRemoval } from "../membership/removal-reports.ts";
 import { hasMoved } from "../membership/roster.ts";
 import { see } from "../votes.ts";
 import type { ReadmissionHost } from "./hosts.ts";
@@ -35,14 +36,22 @@ export class Readmission {
    * group again. The node may then drop its old data. That is safe because a leader contacts a new
    * member only after the entry that adds it has committed.
    */
-  isOffered({ membership, slot }: LeadMessage): boolean {
+  isOffered(message: LeadMessage): boolean {
+    const { membership, slot } = message;
     const { record, kept, options } = this.#state;
     const member = membership && memberAt(membership, slot);
     if (kept.epoch === 0 || !options.durable || !isRemoved(membership, record.slot)) return false;
+    if (member?.isAutomatic && this.#hasGoneOn(message)) return false;
     // Check that the `lead` is meant for this node, because another member's host name may resolve
     // to this node.
     const isOwn = member && hasNeverVoted(member) && !hasMoved(member.address, options.address);
     return isOwn === true || INJECTED_BUG === "return-unadmitted";
+  }
+
+  /** Whether this node has led or confirmed writes, perhaps while that leader was switched off. */
+  #hasGoneOn({ epoch, history = [], forcedEpoch, positions }: LeadMessage): boolean {
+    const group = { epoch, history, forcedEpoch, positions: positions?.members ?? [] };
+    return hasOutlivedRemoval(this.#state.voteState, group);
   }
 
   /**

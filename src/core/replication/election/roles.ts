@@ -22,7 +22,6 @@ import { PeerLinks } from "../../links/peer-links.ts";
 import type { FollowedLeader } from "../follower/group-follower.ts";
 import { givesWay } from "../founding.ts";
 import { membersThatDiffer } from "../members.ts";
-import * as advice from "../membership/advice.ts";
 import { isPlausible } from "../plausible.ts";
 import { see } from "../votes.ts";
 import { assignedCampaign, automaticCampaign, campaignAmong, movedMembers } from "./campaign.ts";
@@ -142,7 +141,7 @@ export class Roles {
     }
     const { removed, own, place } = state.roster;
     if (removed && INJECTED_BUG !== "removed-gets-votes") {
-      throw refusal("not_member", advice.removed(state.options.hello).reason);
+      throw refusal("not_member", state.roster.removalAdvice.reason);
     }
     if (own?.role === "read-only") {
       throw notVoter();

@@ -12,6 +12,7 @@ import type { Assignment, ClusterIdentity } from "../../contracts/protocol/assig
 import type { GroupRecord, StoredQuorumSetting } from "../../contracts/protocol/group-record.ts";
 import type { ReplicaReport } from "../../contracts/protocol/heartbeat.ts";
 import type { DialerMessage } from "../../contracts/protocol/messages.ts";
+import type { VoteState } from "../../contracts/protocol/replica-state.ts";
 import type { QuorumState } from "../../entries/group/quorum-entry.ts";
 import type { Replica } from "../../entries/replica.ts";
 import type { Link } from "../../links/network.ts";
@@ -108,6 +109,10 @@ export class Group implements Participant {
 
   get follower(): GroupFollower {
     return this.#state.follower;
+  }
+
+  get voteState(): VoteState {
+    return this.#state.voteState;
   }
 
   get record(): GroupRecord {
@@ -286,6 +291,7 @@ export class Group implements Participant {
     tombstoneLimits.tick(options.clock.nowMs(), contents.commitWatermark);
     this.follower.reportStoring();
     this.roster.tick();
+    this.roles.findings.tick();
     this.roles.tick();
     this.#contact.check();
     if (this.roster.removed) {

@@ -9,6 +9,7 @@ import { list } from "#base/text/words.ts";
 import { backupCommand, type Holder } from "../../contracts/api/rescue.ts";
 import type { Cause } from "../../contracts/api/status.ts";
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
+import type { IgnoredReport, RemovalReport } from "./removal-reports.ts";
 import type { Sightings } from "./sightings.ts";
 
 /** Why a node is not ready, in words and in fields. */
@@ -47,12 +48,55 @@ export function toEmpty(lead: string, node: Holder, then = "."): Explanation {
 
 /** With the `members` that have removed the node, the command that adds it is complete. */
 export function removed(node: Holder, members: readonly string[] = []): Explanation {
-  const target = members.length === 0 ? [] : [node.address, "--node", members.join()];
   const reason =
     `This node was removed from its group; stop it, or add it again with ` +
-    `${kvnode("member add", ...target)}. If the group has lost its data, save this node's with ` +
-    `${backupCommand(node)}, and restore that.`;
+    `${addCommand(node, members)}. ${ifGroupIsLost(node)}`;
   return { reason };
+}
+
+/**
+ * The node has only heard of its removal, and the reporter's side may be the abandoned one. Once
+ * this node's side has removed the reporter, it ignores that node if it is switched on again.
+ */
+export function reportedRemoved(
+  node: Holder,
+  { reporter, otherSide, shared, hasOutlived }: RemovalReport,
+  members: readonly string[],
+): Explanation {
+  if (INJECTED_BUG === "restart-unadvised") return removed(node, members);
+  const add = `add it again with ${addCommand(node, members)}`;
+  const toJoin = hasOutlived
+    ? `This node was removed from its group, according to ${reporter}, but has led or confirmed ` +
+      `writes without that node, so you must choose a side. To keep the data of ${reporter}, ` +
+      `${add}; it first saves its own writes to a file.`
+    : `This node was removed from its group; stop it, or ${add}. That is what ${reporter} ` +
+      `reports. ${ifGroupIsLost(node)}`;
+  const removals = shared.map((other) => kvnode(`member remove ${other} --node ${node.address}`));
+  const status = kvnode(`status --node ${node.address}`);
+  const toStay =
+    `To keep this node's data instead, switch off ${list(otherSide, otherSide.length)}, restart ` +
+    `this node and any other that says this, and follow ${status} until there is a leader. Then ` +
+    `run ${removals.join(", and ")}, so that the other side can't stop this one again.`;
+  const cause = { reporter, otherSide: [...otherSide], ...(hasOutlived && { mustChoose: true }) };
+  return { reason: `${toJoin} ${toStay}`, ...cause };
+}
+
+export function ignoredReport(node: Holder, reporter: string, report: IgnoredReport): Explanation {
+  const reason =
+    `${reporter} has data of this group, and reports the removal of ${list(report.removed)}. ` +
+    `${node.address} ignores that, because its group does not list ${reporter}. If that node is ` +
+    "a copy or was left behind, switch it off, as it may be taking writes of its own. Only if " +
+    `its data is the one to keep, run ${addCommand(node, report.voters)}.`;
+  return { reason };
+}
+
+function addCommand({ address }: Holder, members: readonly string[]): string {
+  return kvnode("member add", ...(members.length === 0 ? [] : [address, "--node", members.join()]));
+}
+
+function ifGroupIsLost(node: Holder): string {
+  const backup = backupCommand(node);
+  return `If the group has lost its data, save this node's with ${backup}, and restore that.`;
 }
 
 export function returning(): Explanation {

@@ -1,17 +1,18 @@
 /** Checks that the node at an address can join a group, without changing anything there. */
 
 import type { Clock } from "#base/clock.ts";
-import { named } from "#base/text/terms.ts";
+import { kvnode, named } from "#base/text/terms.ts";
 import { startWatchdog } from "#base/work/watchdog.ts";
 import type { GroupRecord } from "../../contracts/protocol/group-record.ts";
 import type { HelloMessage, StateMessage } from "../../contracts/protocol/messages.ts";
-import { hasData } from "../../contracts/protocol/replica-state.ts";
+import { hasData, type VoteState } from "../../contracts/protocol/replica-state.ts";
 import { isRemoved, type Membership } from "../../entries/group/membership.ts";
 import type { Builds } from "../../links/builds.ts";
 import { dialLink } from "../../links/handshake.ts";
 import type { Network } from "../../links/network.ts";
 import { type Explanation, toEmpty } from "./advice.ts";
 import { cannotJoin } from "./refusals.ts";
+import { hasOutlivedRemoval, historyOf } from "./removal-reports.ts";
 import { hasMoved } from "./roster.ts";
 
 /** Asks a node for its state, and changes nothing there. */
@@ -71,8 +72,10 @@ export function probe(address: string, parts: ProbeParts): Promise<Probed> {
 
 /** The state of the leader that checks a node. */
 export interface Host {
+  readonly settings: { readonly address: string };
   readonly group: {
     readonly record: GroupRecord;
+    readonly voteState: VoteState;
     readonly roster: { readonly recorded: Membership | undefined };
   };
 }
@@ -109,6 +112,23 @@ export function obstacleOf(probed: Probed, { group }: Host): Explanation | undef
   // Data that is still in flight from that leader would bind the node to its old slot.
   const former = `is still following ${state.leader} as a former member`;
   return follows ? that(`${former}; try again in a few seconds`) : undefined;
+}
+
+/**
+ * Returns why only a person may add this node, if so. The node checks that too before it asks, but
+ * perhaps against another member's history, and a node of release 1.0.0-rc.2 does not.
+ */
+export function obstacleToAutoJoin(
+  { address, state }: Probed,
+  { group, settings }: Host,
+): Explanation | undefined {
+  if (!hasOutlivedRemoval(state.voteState, historyOf(group.voteState))) return undefined;
+  const add = kvnode(`member add ${address} --node ${settings.address}`);
+  const reason =
+    `The node at ${address} has led or confirmed writes since its removal, so you must choose a ` +
+    `side. To keep this group's data, run ${add}. To keep that node's data, switch off this ` +
+    "group's nodes, and restart that node.";
+  return { reason };
 }
 
 function startEmpty({ address, hello, state }: Probed, problem: string): Explanation {

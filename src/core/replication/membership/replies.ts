@@ -24,7 +24,9 @@ export interface Hearer {
   readonly record: GroupRecord;
   readonly lineage: Lineage;
   readonly kept: { readonly epoch: number; readonly commitWatermark: number };
+  readonly voteState: VoteState;
   readonly roster: {
+    readonly removed: boolean;
     readonly recorded: Membership | undefined;
     readonly members: readonly GroupMember[];
   };
@@ -53,16 +55,21 @@ export function hasRemoved({ kept, roster }: Hearer, slot: number | undefined): 
   return kept.epoch > 0 && slot !== undefined && isRemoved(roster.recorded, slot);
 }
 
+export function isListed({ roster }: Hearer, address: string): boolean {
+  return roster.members.some((member) => isSamePlace(member.address, address));
+}
+
 /**
  * Whether this node's group does not list the address, and can do without the warnings of a
  * leaderless node there. With several voters and automatic failover, the nodes of a group that
  * really runs elsewhere would have a leader.
  */
-export function ignoresLeaderless({ kept, roster, options }: Hearer, address: string): boolean {
+export function ignoresLeaderless(own: Hearer, address: string): boolean {
+  const { kept, roster, options } = own;
   const { members } = roster;
   const isSelfHealing = options.failoverMs !== undefined && members.filter(isVoter).length > 1;
-  const isListed = members.some((member) => isSamePlace(member.address, address));
-  return kept.epoch > 0 && isSelfHealing && !isListed && INJECTED_BUG !== "stranger-stops";
+  const isStranger = kept.epoch > 0 && !isListed(own, address);
+  return isStranger && isSelfHealing && INJECTED_BUG !== "stranger-stops";
 }
 
 /** Whether a reply outside an election may show this node as rolled back or in a second group. */
@@ -104,8 +111,8 @@ export function showsSecondGroup({ record, options }: Hearer, reply: StateMessag
   const [own, other] = [record.identity, reply.identity];
   if (record.syncedEpoch === 0 || reply.voteState.empty) return false;
   if (own === undefined || other === undefined || own.groupId === other.groupId) return false;
-  const isListed = addressesIn(reply).some((one) => isSamePlace(one, options.address));
-  return isListed && isSamePlace(own.members[0] ?? "", other.members[0] ?? "");
+  const listsThis = addressesIn(reply).some((one) => isSamePlace(one, options.address));
+  return listsThis && isSamePlace(own.members[0] ?? "", other.members[0] ?? "");
 }
 
 /**
@@ -122,8 +129,8 @@ export function showsRival(own: Hearer, address: string, reply: StateMessage): b
   ) {
     return false;
   }
-  const isListed = addressesIn(reply).some((one) => isSamePlace(one, own.options.address));
-  return !isListed && address < own.options.address;
+  const listsThis = addressesIn(reply).some((one) => isSamePlace(one, own.options.address));
+  return !listsThis && address < own.options.address;
 }
 
 function slotOf(sender: VoteState): number | undefined {

@@ -23,6 +23,7 @@ import type { QuorumState } from "../../entries/group/quorum-entry.ts";
 import type { Member } from "../../links/peer-link.ts";
 import { ownSlot } from "../members.ts";
 import * as advice from "./advice.ts";
+import type { RemovalReport } from "./removal-reports.ts";
 import { founders } from "./steps.ts";
 
 /** The part of a group's state that its roster reads. */
@@ -59,6 +60,7 @@ export class Roster {
    * the node restarts or is added again.
    */
   hasHeardOfRemoval = false;
+  #report: RemovalReport | undefined;
   readonly #state: RosterHost;
   readonly #moves = new Map<number, Move>();
   /**
@@ -109,7 +111,27 @@ export class Roster {
 
   /** Whether this node waits for the leader to add it. A process joins by itself at most once. */
   get asksToJoin(): boolean {
-    return this.hasApplied && (!this.hasBelonged || INJECTED_BUG === "removed-rejoins");
+    const isFirstTime = !this.hasBelonged || INJECTED_BUG === "removed-rejoins";
+    return this.hasApplied && isFirstTime && !this.awaitsChoice;
+  }
+
+  /** The latest report of this node's removal, while its own data shows no sign of that. */
+  get report(): RemovalReport | undefined {
+    return this.isDisowned ? this.#report : undefined;
+  }
+
+  /** Whether only a person may replace this removed node's data, by choosing the other side. */
+  get awaitsChoice(): boolean {
+    return this.report?.hasOutlived === true;
+  }
+
+  /** What an operator can do about this node's removal. */
+  get removalAdvice(): advice.Explanation {
+    const { report, removedBy } = this;
+    const { hello } = this.#state.options;
+    return report
+      ? advice.reportedRemoved(hello, report, removedBy)
+      : advice.removed(hello, removedBy);
   }
 
   get removed(): boolean {
@@ -199,9 +221,15 @@ export class Roster {
     this.hear(membership);
   }
 
+  believe(report: RemovalReport): void {
+    this.hasHeardOfRemoval = true;
+    this.#report = report;
+  }
+
   /** Clears the removal, when this node is a member again. */
   forgetRemoval(): void {
     this.hasHeardOfRemoval = false;
+    this.#report = undefined;
     this.#logged = false;
   }
 
@@ -209,8 +237,7 @@ export class Roster {
     this.#forgetSuperseded();
     if (!this.#logged && this.removed) {
       this.#logged = true;
-      const { logger, hello } = this.#state.options;
-      logger.warn("member.removed", { reason: advice.removed(hello, this.removedBy).reason });
+      this.#state.options.logger.warn("member.removed", { reason: this.removalAdvice.reason });
     }
   }
 

@@ -55,9 +55,10 @@ export interface Facts {
   /** Whether the node holds data, even if it was rolled back and so counts as empty. */
   readonly hasData: boolean;
   readonly rolledBack: boolean;
-  readonly removed: boolean;
-  /** The voters that remained after the node's removal, if they can reach it at its address. */
-  readonly removedBy: readonly string[];
+  /** What to do about the node's removal, if it was removed. */
+  readonly removal: Explanation | undefined;
+  /** Whether the node has only heard of that removal, so that a restart undoes it. */
+  readonly isDisowned: boolean;
   /** Whether a leader has added this removed node again, and waits for it to drop its data. */
   readonly isReturning: boolean;
   /** Whether the node leads, or is connected to a leader. */
@@ -74,11 +75,11 @@ export interface Facts {
 }
 
 export function standingOf(facts: Facts): Standing {
-  const { node, otherGroup, saveFailure, rebuildFailure } = facts;
+  const { node, otherGroup, removal, saveFailure, rebuildFailure } = facts;
   if (otherGroup !== undefined) {
     return waiting("second group", advice.secondGroup(node, otherGroup));
   }
-  const kind = facts.removed ? "returning" : facts.rolledBack ? "rolled back" : "member";
+  const kind = removal ? "returning" : facts.rolledBack ? "rolled back" : "member";
   if (saveFailure !== undefined) return waiting(kind, advice.unsaved(node, saveFailure));
   if (rebuildFailure !== undefined)
     return waiting(kind, advice.noRoomToRebuild(node, rebuildFailure));
@@ -86,9 +87,7 @@ export function standingOf(facts: Facts): Standing {
   if (facts.isMisplaced) return waiting("outsider", advice.anotherMembersData(node, storedAddress));
   if (facts.isLed) return facts.rolledBack ? waiting(kind, advice.rolledBack()) : MEMBER;
   if (facts.isReturning) return waiting(kind, advice.returning());
-  if (facts.removed) {
-    return stuck("removed", whyNoReturn(facts) ?? advice.removed(node, facts.removedBy));
-  }
+  if (removal !== undefined) return stuck("removed", whyNoReturn(facts) ?? removal);
   if (!facts.hasData) return withoutData(facts);
   const verdict = whyDataIsUnusable(facts);
   if (facts.rolledBack) return verdict ? stuck(kind, verdict) : waiting(kind, advice.rolledBack());
@@ -159,7 +158,10 @@ function whyNoReturn(facts: Facts): Explanation | undefined {
     if (own !== undefined) return isLeaving(own) && (holder ?? own) === own;
     return isRemoved(membership, record.slot) && (holder === undefined || hasNeverVoted(holder));
   };
-  const leaders = leadersOf(facts);
+  // A leader that still has this node's slot is on its own side, and takes it back after a restart.
+  const isOnOwnSide = ({ voteState: { quorum } }: StateMessage) =>
+    facts.isDisowned && (!quorum.membership || memberAt(quorum.membership, record.slot));
+  const leaders = leadersOf(facts).filter((reply) => !isOnOwnSide(reply));
   if (leaders.some(acceptsReturn)) return undefined;
   if (leaders[0] !== undefined) return advice.oldData(node, groupIn(leaders[0]));
   const foreign = ledReplies(facts).find((reply) => !isOfGroup(reply, record));

@@ -4,7 +4,8 @@
  * therefore checks each one as `kvnode member add` would.
  *
  * It also asks each node in MEMBERS that is no member. Such a node may belong to a part of the
- * group that has gone on without this leader, and that would never dial it.
+ * group that has gone on without this leader, and that would never dial it. In any role, the node
+ * keeps asking those whose reports it ignores, so that its warning lasts as long as they run.
  */
 
 import type { Clock } from "#base/clock.ts";
@@ -35,7 +36,7 @@ export class Applicants {
   readonly #node: Host;
   /** By address, the connected non-members, and what their check has shown. */
   readonly #checked = new Map<string, Check>();
-  /** The nodes in MEMBERS that were asked recently. */
+  /** The nodes that were asked recently. */
   readonly #asked = new Set<string>();
 
   constructor(node: Host) {
@@ -63,6 +64,9 @@ export class Applicants {
   /** Call this periodically. */
   update(): void {
     const { group, dialers, settings } = this.#node;
+    for (const address of Object.keys(group.roles.findings.ignoredReports.warnings)) {
+      if (!this.#asked.has(address)) void this.#ask(address);
+    }
     if (group.leader === undefined) {
       this.#checked.clear();
       return;

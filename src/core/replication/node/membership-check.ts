@@ -136,7 +136,8 @@ export class MembershipCheck {
     const isLed = (leader ?? follower.leadership) !== undefined;
     const declined = isLed ? undefined : this.#declinedLeader();
     if (declined !== undefined) this.#dialNew([declined]);
-    if (isLed || (roster.removed && !node.asksToJoin && declined === undefined)) {
+    const waitsForGroup = node.asksToJoin || roster.awaitsChoice || declined !== undefined;
+    if (isLed || (roster.removed && !waitsForGroup)) {
       this.#ledAtMs = clock.nowMs();
       this.#dialAtMs = clock.nowMs() + DIAL_AFTER_MS;
       // A stranger dials only once, and its reply may show that this node leads a second group.
@@ -188,7 +189,7 @@ export class MembershipCheck {
     const { node, logger } = this.#parts;
     const { roster } = node.group;
     const isOutside = roster.removed || node.standing.advice?.joinAt !== undefined;
-    if (!node.settings.autoJoin || roster.hasApplied || !isOutside) return;
+    if (!node.settings.autoJoin || roster.hasApplied || roster.awaitsChoice || !isOutside) return;
     roster.hasApplied = true;
     if (!node.asksToJoin) return;
     logger.info("member.applying");
@@ -279,6 +280,10 @@ export class MembershipCheck {
     const awaitsLeader = isMember(address, node) && clock.nowMs() - this.#ledAtMs < DIAL_AFTER_MS;
     if (!awaitsLeader) roles.findings.checkForSecondGroup(address, reply);
     roles.findings.overheard(address, reply);
+    // An ignored reporter must not make a sound node advise that it be emptied.
+    if (roles.findings.ignoredReports.has(address) && !group.rolledBack) {
+      sightings.replies.delete(address);
+    }
     if (isListedByLeader(reply, node) && !roster.removed) roster.hasBelonged = true;
     if (group.empty) sightings.saw(address, reply.voteState);
     // Only the leader's own reply is sure to be up to date.

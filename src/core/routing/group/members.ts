@@ -9,11 +9,12 @@ import type {
   MemberService,
   MemberStatus,
 } from "../../contracts/api/members.ts";
+import { AUTOMATIC_MEMBERS_LEVEL } from "../../contracts/protocol/protocol.ts";
 import { changingMember, type GroupMember, isVoter } from "../../entries/group/membership.ts";
 import { QUORUM_KEY } from "../../entries/group/quorum-entry.ts";
 import type { GroupLeader } from "../../replication/leader/group-leader.ts";
 import { toError } from "../../replication/membership/advice.ts";
-import { obstacleOf } from "../../replication/membership/probe.ts";
+import { obstacleOf, obstacleToAutoJoin } from "../../replication/membership/probe.ts";
 import * as refusals from "../../replication/membership/refusals.ts";
 import type { Node } from "../../replication/node/node.ts";
 import { stopping } from "../refusals.ts";
@@ -65,8 +66,13 @@ export class GroupMembers implements MemberService {
     const isAt = (member: GroupMember) => isSamePlace(member.address, address);
     const leader = await this.#settledLeader();
     const listed = this.#members().find(isAt);
-    if (listed !== undefined) return this.#addedBefore(listed, readOnly);
     const stuck = leader.memberChanges.stuck;
+    if (!ifAsking && stuck?.isAutomatic && isAt(stuck)) {
+      // The node may have gone on since it asked, and then accepts only a person's addition.
+      await this.remove(stuck.address);
+      return this.add(address, options);
+    }
+    if (listed !== undefined) return this.#addedBefore(listed, readOnly);
     if (stuck === undefined) leader.memberChanges.checkIdle();
     const revision = leader.quorum.membership?.revision;
     const probed = await this.#node.probe(address);
@@ -87,7 +93,9 @@ export class GroupMembers implements MemberService {
         instance;
     const same = this.#members().find(isSame);
     if (same !== undefined) return this.#addedBefore(same, readOnly);
-    const obstacle = obstacleOf(probed, this.#node);
+    const obstacle =
+      obstacleOf(probed, this.#node) ??
+      (ifAsking ? obstacleToAutoJoin(probed, this.#node) : undefined);
     if (obstacle !== undefined) throw toError("cannot_join", obstacle);
     if (stuck !== undefined && leader.memberChanges.stuck?.slot === stuck.slot) {
       // Only one member changes at a time, and this one needs an operator. It can be added again.
@@ -97,7 +105,13 @@ export class GroupMembers implements MemberService {
     const role = readOnly ? "read-only" : "joining";
     // A single node stops following the wall clock with its first peer.
     leader.storeClockStep();
-    const sequence = leader.memberChanges.add({ address, name, role });
+    const isAutomatic = ifAsking && this.#node.featureLevel >= AUTOMATIC_MEMBERS_LEVEL;
+    const sequence = leader.memberChanges.add({
+      address,
+      name,
+      role,
+      ...(isAutomatic && { isAutomatic }),
+    });
     const isOver = () => group.leader !== leader || leader.commitWatermark >= sequence;
     await this.#until(isOver, this.#node.settings.replicationTimeoutMs);
     if (leader.commitWatermark < sequence) {

@@ -17,6 +17,7 @@ export function statusOf(node: Node): NodeStatus {
   const { members } = group.roster;
   const { savedFiles, applicants } = node;
   const cannotJoin = applicants.refused;
+  const ignoredReports = group.roles.findings.ignoredReports.warnings;
   const pendingQuorum = node.quorumSetting?.pending;
   const followers =
     leader &&
@@ -52,6 +53,7 @@ export function statusOf(node: Node): NodeStatus {
     ...(Object.keys(cannotJoin).length > 0 && { cannotJoin }),
     ...(savedFiles.length > 0 && { savedFiles }),
     removed: group.roster.removed,
+    ...(Object.keys(ignoredReports).length > 0 && { ignoredReports }),
     names: node.builds.namesOf(addressesOf(members)),
     refusals: refusalsOf(node),
     ...node.reachability.status,

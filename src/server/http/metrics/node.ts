@@ -43,6 +43,10 @@ function groupMetrics(status: NodeStatus, ready: boolean): MetricTable {
     kvnode_keys: ["Live keys.", status.keys],
     kvnode_write_quorum: ["Followers that must acknowledge a write.", writeQuorum ?? 0],
     kvnode_members: ["Voting members known to this node.", status.members.length],
+    kvnode_ignored_removal_reports: [
+      "Nodes outside the group that report the removal of its members.",
+      Object.keys(status.ignoredReports ?? {}).length,
+    ],
     kvnode_possible_losses: ["Events that may have lost acknowledged writes.", possibleLoss.length],
   };
 }

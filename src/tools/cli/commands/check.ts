@@ -4,6 +4,7 @@ import type { Command } from "commander";
 import { CommandError } from "#base/process/exit-code.ts";
 import { kvnode, kvnodeAtNode } from "#base/text/terms.ts";
 import { leaderAmong, type Member, nameOf } from "#server/diagnosis/group.ts";
+import { idleVoters } from "#server/diagnosis/removals.ts";
 import { checkCluster } from "../check/check-cluster.ts";
 import { inCommonState } from "../check/common-state.ts";
 import {
@@ -87,12 +88,15 @@ async function checkGroup(client: NodeClient, options: CheckOptions): Promise<vo
   const silent = nodes.filter(({ digest }) => digest === undefined);
   const equal = areEqual(nodes);
   const isEmpty = nodes.every(({ status }) => status?.blank);
+  const idle = isEmpty ? [] : idleVoters(nodes);
   const differences: AllDifferences = equal ? new Map() : await compareAll(nodes);
   if (options.json) {
     const shown = nodes.map((node) => toJson(node, differences.get(node)));
-    printJson({ equal: equal && silent.length === 0 && !isEmpty, nodes: shown });
+    const isWhole = silent.length === 0 && idle.length === 0 && !isEmpty;
+    printJson({ equal: equal && isWhole, nodes: shown, notVoting: idle.map((one) => one.address) });
   } else printComparison(nodes, differences);
-  if (!equal) throw new CommandError("The nodes differ.");
+  const problems = [...(equal ? [] : ["The nodes differ."]), ...idle.map(notVoting)];
+  if (problems.length > 0) throw new CommandError(problems.join(" "));
   if (isEmpty) {
     throw new CommandError(`No node here has joined a group; ${kvnodeAtNode("status")} says why.`);
   }
@@ -107,6 +111,11 @@ async function checkGroup(client: NodeClient, options: CheckOptions): Promise<vo
     const all = nodes.length === 1 ? "The only node has" : `All ${nodes.length} nodes are equal:`;
     printLine(`${all} ${count(nodes[0]?.keys ?? 0, "key")}.`);
   }
+}
+
+function notVoting({ node, address }: Digested): string {
+  const status = kvnodeAtNode("status");
+  return `${node} (${address}) is listed as a voter, but does not vote; ${status} says why.`;
 }
 
 async function fetchDigests(client: NodeClient, digests: Digests): Promise<readonly Digested[]> {
@@ -130,7 +139,8 @@ function hasConverged(nodes: readonly Digested[], { awaitsNames }: CheckOptions)
   const all = nodes.every(({ digest, isHostUnknown }) => {
     return digest !== undefined || (isHostUnknown && !awaitsNames);
   });
-  return all && areEqual(nodes) && !nodes.every(({ status }) => status?.blank);
+  const isEmpty = nodes.every(({ status }) => status?.blank);
+  return all && areEqual(nodes) && !isEmpty && idleVoters(nodes).length === 0;
 }
 
 /** Compares each node's keys with those of the leader, or else of the most up-to-date node. */

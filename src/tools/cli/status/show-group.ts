@@ -4,7 +4,7 @@ import { duration, progressInWords } from "#base/text/words.ts";
 import type { Note } from "#core/contracts/api/overview.ts";
 import type { FollowerStatus, StatusAnswer } from "#core/contracts/api/status.ts";
 import { votingFollowers } from "#server/contracts/quorum-risk.ts";
-import { type Group, type Member, nameOf } from "#server/diagnosis/group.ts";
+import { type Group, listedVoters, type Member, nameOf } from "#server/diagnosis/group.ts";
 import { notesOf } from "#server/diagnosis/group-advice.ts";
 import { votersOf } from "#server/diagnosis/recovery.ts";
 import { colors, printJson, printLine, printTable } from "../io/output.ts";
@@ -83,9 +83,12 @@ function stateByLeader({ follower, isHostUnknown, isLoading }: Member): string {
   return colors.yellow(`${state} according to its leader; ${answer} from here`);
 }
 
-function stateOf(member: Member, own: StatusAnswer, { leader }: Group): string {
-  const { follower } = member;
-  if (own.removed) return colors.red("not a member");
+function stateOf(member: Member, own: StatusAnswer, { leader, members }: Group): string {
+  const { address, follower } = member;
+  if (own.removed) {
+    const isListed = listedVoters(members).includes(address);
+    return colors.red(isListed ? "listed, but does not vote" : "not a member");
+  }
   if (own.storageFailed) return colors.red("disk failed");
   if (member === leader) {
     return own.ready === false ? colors.red("rejects writes") : colors.green("leading");

@@ -24,12 +24,13 @@ export async function startDurable(voters: number, settings: Partial<NodeSetting
     logger: log.logger,
   });
   const checks = new Map<Member, MembershipCheck>();
-  function runChecks(member: Member): void {
+  function runChecks(member: Member): MembershipCheck {
     const { node } = member;
     const check = new MembershipCheck({ ...group, node, clock: node.clock });
     checks.set(member, check);
     check.start();
     new AutoJoin(node, log.logger).start();
+    return check;
   }
   function stop(...members: Member[]): void {
     for (const member of members.filter(({ running }) => running)) {
@@ -55,6 +56,13 @@ export async function startDurable(voters: number, settings: Partial<NodeSetting
     put,
     stop,
     restart,
+    /** Like a real process, asks the nodes in the settings before it starts. */
+    async restartListening(member: Member, change: Partial<NodeSettings>): Promise<void> {
+      stop(member);
+      member.create(change);
+      await group.outcome(runChecks(member).listen());
+      member.node.start();
+    },
     /** Starts a node that was only created. */
     run(member: Member): void {
       member.node.start();
