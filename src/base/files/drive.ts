@@ -21,13 +21,14 @@ import {
 import { type FileHandle, open, stat } from "node:fs/promises";
 import { openFile } from "../net/open-files.ts";
 import { madeProgress, STEP_BYTES } from "../work/progress.ts";
+import { type Codes, hasCode, tolerating, UNSUPPORTED } from "./tolerate.ts";
 
 /** Whether this system needs an extra call to flush the drive's cache, because fsync does not. */
 export const FLUSHES_DRIVE = process.platform === "darwin";
 
 const F_FULLFSYNC = 51;
 /** The error codes by which a system reports that it can't sync this kind of file. */
-const UNSUPPORTED = /^(EINVAL|ENOTSUP|EOPNOTSUPP|ENOSYS|EBADF|EPERM|EISDIR)$/;
+const NO_SYNC: Codes = [...UNSUPPORTED, "EBADF", "EPERM", "EISDIR"];
 /**
  * Large writes are split into pieces of this size, with progress reported after each, so that a
  * busy disk does not look stuck.
@@ -67,11 +68,7 @@ export function syncData(handle: number): void {
 
 /** Syncs a descriptor, unless it is of a kind that has no sync, such as a pipe. */
 export function syncIfPossible(handle: number): void {
-  try {
-    syncFile(handle);
-  } catch (error) {
-    if (!isUnsupported(error)) throw error;
-  }
+  tolerating(NO_SYNC, () => syncFile(handle));
 }
 
 /** Opens the file at this path, which must be writable, syncs it and closes it. */
@@ -97,17 +94,13 @@ export async function syncInBackground(path: string): Promise<void> {
     await file.sync();
     flushDrive(file.fd);
   } catch (error) {
-    if (!found.isDirectory() || !isUnsupported(error)) throw error;
+    if (!found.isDirectory() || !hasCode(error, NO_SYNC)) throw error;
   }
 }
 
 /** Sends a file's data to the drive on another thread, so that its final sync has little to do. */
 export function writeBack(file: FileHandle): Promise<void> {
   return file.datasync();
-}
-
-function isUnsupported(error: unknown): boolean {
-  return UNSUPPORTED.test((error as NodeJS.ErrnoException).code ?? "");
 }
 
 function syncAndClose(handle: number, sync: (handle: number) => void): void {

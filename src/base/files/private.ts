@@ -2,8 +2,9 @@
  * Keeps stored data from the other users of the machine. The owner's group keeps its rights,
  * because backup jobs and Kubernetes's `fsGroup` rely on them.
  */
+
 import { chmodSync, statSync, writeFileSync } from "node:fs";
-import { attempt } from "../attempt.ts";
+import { DENIED, NO_ROOM, tolerating, UNREADABLE, UNSUPPORTED } from "./tolerate.ts";
 
 const OTHERS = 0o007;
 /** Marks a directory that all users share, such as /tmp. */
@@ -27,7 +28,7 @@ export function createPrivate(path: string): void {
 
 /** Takes away the rights of others where possible. Some volumes have no modes or another owner. */
 export function makePrivate(path: string): void {
-  attempt(() => {
+  tolerating([...UNREADABLE, ...DENIED, ...UNSUPPORTED, ...NO_ROOM], () => {
     const { mode } = statSync(path);
     if (mode & OTHERS && !(mode & STICKY)) chmodSync(path, mode & 0o7777 & ~OTHERS);
   });

@@ -1,6 +1,6 @@
 /**
- * The only way to go on after an error of the file system: by naming its code. An error that is
- * mistaken for a missing file can start an empty node over real data, so every other one is thrown.
+ * Goes on after the errors of the file system that the caller names. An error that is mistaken for
+ * a missing file can start an empty node over real data, so every other one is thrown.
  * src/core/storage/ERRORS.md lists the places.
  */
 import { type Stats, statSync, unlinkSync } from "node:fs";
@@ -14,6 +14,13 @@ export const NO_ROOM: Codes = ["ENOSPC", "EDQUOT", "SQLITE_FULL"];
 export const DENIED: Codes = ["EACCES", "EPERM", "EROFS"];
 /** The file system lacks the operation. */
 export const UNSUPPORTED: Codes = ["EINVAL", "ENOTSUP", "EOPNOTSUPP", "ENOSYS"];
+/** The path leads to no file that this process may read, or its volume is gone. */
+export const UNREADABLE: Codes = [
+  ...(["ENOENT", "ENOTDIR", "EISDIR", "ELOOP", "ENAMETOOLONG", "EACCES", "EPERM"] as const),
+  ...(["ESTALE", "ENOTCONN", "ENODEV", "ENXIO"] as const),
+];
+/** A copy-on-write file system needs room even to remove a file. */
+export const UNREMOVABLE: Codes = [...UNREADABLE, ...DENIED, ...NO_ROOM, "EBUSY"];
 
 export function hasCode(error: unknown, codes: Codes): boolean {
   const { code } = (error ?? {}) as { code?: unknown };
@@ -41,11 +48,16 @@ export function statIfPresent(path: string): Stats | undefined {
   return tolerating(MISSING, () => statSync(path));
 }
 
-/** Unlike `existsSync`, it throws if it can't tell. */
+/** Unlike `existsSync`, it throws if it can't tell. Nothing can be below a file (ENOTDIR). */
 export function isPresent(path: string): boolean {
-  return statIfPresent(path) !== undefined;
+  return tolerating(["ENOENT", "ENOTDIR"], () => statSync(path)) !== undefined;
 }
 
 export function removeIfPresent(path: string): void {
   tolerating(MISSING, () => unlinkSync(path));
+}
+
+/** For a file that costs only disk space if it stays. */
+export function removeIfPossible(path: string): void {
+  tolerating(UNREMOVABLE, () => unlinkSync(path));
 }

@@ -1,10 +1,9 @@
 /** Stores a controller's records in one SQLite file in its data directory. */
 
 import type { Database } from "bun:sqlite";
-import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
-import { succeeds } from "#base/attempt.ts";
+import { isPresent } from "#base/files/tolerate.ts";
 import { DATABASE_FILE } from "#base/process/data-names.ts";
 import type {
   ControllerStore,
@@ -18,8 +17,14 @@ import { type DirectoryOptions, openDatabase } from "./database/database.ts";
 import { Reconnecting } from "./database/reconnecting.ts";
 import { Transactions } from "./database/transactions.ts";
 import { walOf } from "./database/wal.ts";
-import { DamagedRow, toOpeningError, toStorageError } from "./disk/disk-error.ts";
+import {
+  DamagedRow,
+  despiteFailingDisk,
+  toOpeningError,
+  toStorageError,
+} from "./disk/disk-error.ts";
 import { FilesInUse } from "./disk/files-in-use.ts";
+import { withAdvice } from "./disk/refused-access.ts";
 import { removeTornMark } from "./disk/torn-mark.ts";
 import { CONTROLLER_SCHEMA, setVersion, versionOf } from "./formats/schema.ts";
 import { setStrayFilesAside } from "./startup/stray-files.ts";
@@ -63,7 +68,7 @@ export function openControllerStore(options: DirectoryOptions): ControllerFile {
     lock.release();
     throw toOpeningError(error, path, RECOVERY_ADVICE);
   }
-  const attempt = <T>(work: (connected: Connected) => T): T => {
+  const guarded = <T>(work: (connected: Connected) => T): T => {
     try {
       return work(connection.get());
     } catch (error) {
@@ -71,16 +76,16 @@ export function openControllerStore(options: DirectoryOptions): ControllerFile {
     }
   };
   return {
-    load: () => attempt(({ database }) => readAll(database)),
+    load: () => guarded(({ database }) => readAll(database)),
     commit: (changes) =>
-      attempt(({ database, transactions }) => {
+      guarded(({ database, transactions }) => {
         transactions.run(() => write(database, changes), { synced: true });
       }),
     findLoss: () => filesInUse.check(),
     close() {
       try {
         filesInUse.check();
-        succeeds(() => connection.current?.transactions.endRun());
+        despiteFailingDisk(() => connection.current?.transactions.endRun());
         connection.close();
       } finally {
         filesInUse.close();
@@ -90,9 +95,10 @@ export function openControllerStore(options: DirectoryOptions): ControllerFile {
   };
 }
 
-/** Whether the directory has a database, so that opening it creates none. */
+/** Whether the directory has a database, so that opening it creates none. Throws StorageError. */
 export function hasControllerStore(directory: string): boolean {
-  return existsSync(join(directory, DATABASE_FILE));
+  const path = join(directory, DATABASE_FILE);
+  return withAdvice(() => isPresent(path), { directory, what: `${path} can't be read` });
 }
 
 function readAll(database: Database): StoredRecord[] {

@@ -5,8 +5,9 @@
  */
 
 import { dirname } from "node:path";
-import { attempt } from "#base/attempt.ts";
 import { FLUSHES_DRIVE } from "#base/files/drive.ts";
+import { tolerating, UNREADABLE } from "#base/files/tolerate.ts";
+import type { Logger } from "#base/logging/log.ts";
 import type { DiskSpace } from "../contracts/interfaces/disk-space.ts";
 import {
   type Compacting,
@@ -27,7 +28,13 @@ import type { Transactions } from "./database/transactions.ts";
 import { walOf } from "./database/wal.ts";
 import type { Deferral, DeferredSyncs } from "./disk/deferral.ts";
 import type { DirectoryLock } from "./disk/directory-lock.ts";
-import { DamagedRow, DiskFull, isDamage, toStorageError } from "./disk/disk-error.ts";
+import {
+  DamagedRow,
+  DiskFull,
+  despiteFailingDisk,
+  isDamage,
+  toStorageError,
+} from "./disk/disk-error.ts";
 import { FilesInUse } from "./disk/files-in-use.ts";
 import { removeTornMark } from "./disk/torn-mark.ts";
 import { recordFromJson } from "./formats/record-json.ts";
@@ -71,6 +78,8 @@ export interface DiskStorage extends Required<Omit<RowStorage, "files" | "space"
    * has found a loss, the storage writes nothing until another one finds none.
    */
   findLoss(): FilesLost | undefined;
+  /** Makes the next commit throw this error of the disk, which the caller can't report. */
+  noteFailure(error: unknown): void;
   /**
    * Closes the database, and then calls `whileLocked` before it unlocks the directory, unless files
    * are lost. `isIntact` is true if no damage was found and every step of closing succeeded.
@@ -88,6 +97,7 @@ export interface SqliteOptions extends DirectoryOptions {
    * directory, so the replay checks that the copy is consistent.
    */
   readonly isSingle?: boolean;
+  readonly logger?: Pick<Logger, "info" | "warn">;
   /** Lets tests compact small files. */
   readonly compactionLimits?: CompactionLimits;
 }
@@ -109,7 +119,8 @@ export class SqliteStorage implements DiskStorage {
   readonly durable = true;
   readonly deferred: DeferredSyncs | undefined;
   readonly space: DiskSpace = {
-    measure: () => attempt(() => this.#logged.measure()),
+    // `findLoss` reports a directory that can't be read.
+    measure: () => this.#aside(() => tolerating(UNREADABLE, () => this.#logged.measure())),
     settling: () => this.#settling(),
   };
   readonly #opened: Opened;
@@ -122,7 +133,7 @@ export class SqliteStorage implements DiskStorage {
   /** Whether the last commit has found the disk full. */
   #isFull = false;
   #damage: unknown;
-  /** The failure of a background sync, until a commit has thrown it. */
+  /** A failure outside any commit, such as that of a background sync, until a commit has thrown it. */
   #unreported: unknown;
   /**
    * The connection in which `writeRows` has written rows that are not synced yet. Its failure would
@@ -149,7 +160,7 @@ export class SqliteStorage implements DiskStorage {
       this.#filesInUse.close();
       throw error;
     }
-    removeImage(databasePath);
+    this.#aside(() => removeImage(databasePath));
     const { tables } = this.#connection.get();
     this.#logged = new LoggedCommits(tables, { databasePath, spanBytesMax, ...shared });
     this.deferred = spanBytesMax === 0 ? undefined : deferredSyncsOf(this.#logged);
@@ -207,7 +218,7 @@ export class SqliteStorage implements DiskStorage {
         this.#commitToTables(connected, changes);
       }
       if (this.#logged.isCheckpointDue) this.#wake();
-      if (!this.#hasCommitted) removeTornMark(dirname(this.#opened.path));
+      if (!this.#hasCommitted) this.#aside(() => removeTornMark(dirname(this.#opened.path)));
       this.#hasCommitted = true;
       this.#isFull = false;
     } catch (thrown) {
@@ -219,6 +230,15 @@ export class SqliteStorage implements DiskStorage {
 
   findLoss(): FilesLost | undefined {
     return this.#filesInUse.check();
+  }
+
+  noteFailure(error: unknown): void {
+    this.#unreported ??= error;
+  }
+
+  /** Runs a step that must not throw. If the disk fails, the next commit reports that. */
+  #aside<T>(step: () => T): T | undefined {
+    return despiteFailingDisk(step, (error) => this.noteFailure(error));
   }
 
   /** Whether background work must not run. */
@@ -399,13 +419,19 @@ export class SqliteStorage implements DiskStorage {
     }
   }
 
-  /** Ignores disk errors, because the next commit or start repeats the work from the log. */
+  /** Only logs a disk error, because the next commit or start repeats the work from the log. */
   #quietly(end: () => void): boolean {
     try {
       end();
       return true;
     } catch (error) {
-      if (!(toStorageError(error, this.#opened.path) instanceof StorageError)) throw error;
+      const { path, options } = this.#opened;
+      const known = toStorageError(error, path);
+      if (!(known instanceof StorageError)) throw error;
+      // Lost files have their own report, and may look like damage.
+      if (!this.#filesInUse.loss) {
+        options.logger?.warn("storage.uncompacted", { reason: known.message });
+      }
       return false;
     }
   }

@@ -1,6 +1,8 @@
 /** Finds the data that Redis has left in a directory. An ordinary node does not load it. */
-import { existsSync } from "node:fs";
+
+import { statSync } from "node:fs";
 import { resolve } from "node:path";
+import { attempt } from "#base/attempt.ts";
 import { kvnode, named } from "#base/text/terms.ts";
 import { shellWord } from "#base/text/words.ts";
 import type { GroupNodeSettings } from "./settings.ts";
@@ -12,7 +14,8 @@ const NAMES = ["appendonlydir", "appendonly.aof", "dump.rdb"];
  * Says how to load the directory's Redis files into the node at `url`. Undefined if it has none.
  */
 export function adviceForRedisFiles(directory: string, url: string): string | undefined {
-  const path = redisFileIn(directory);
+  // This is only a hint, and the working directory may be another user's.
+  const path = pathsIn(directory).find((each) => isVisible(each) === true);
   if (path === undefined) return undefined;
   return (
     `${path} holds Redis data, which is not loaded. Load it with \`${kvnode("import")} ` +
@@ -26,7 +29,9 @@ export function adviceForRedisFiles(directory: string, url: string): string | un
  */
 export function unloadedInDataDirectory(settings: GroupNodeSettings): string | undefined {
   const { dataDirectory, members } = settings;
-  const path = members && dataDirectory && redisFileIn(dataDirectory);
+  // Files that can't be examined may still have data.
+  const mayExist = (path: string) => isVisible(path) !== false;
+  const path = members && dataDirectory && pathsIn(dataDirectory).find(mayExist);
   if (!path) return undefined;
   return whyNoGroup(
     path,
@@ -47,6 +52,11 @@ export function whyNoGroup(path: string, howToStart: string): string {
   );
 }
 
-function redisFileIn(directory: string): string | undefined {
-  return NAMES.map((name) => resolve(directory, name)).find(existsSync);
+function pathsIn(directory: string): string[] {
+  return NAMES.map((name) => resolve(directory, name));
+}
+
+/** Undefined if the disk gives no answer. */
+function isVisible(path: string): boolean | undefined {
+  return attempt(() => statSync(path, { throwIfNoEntry: false }) !== undefined);
 }

@@ -1,6 +1,8 @@
 /** Finds the append-only files that Redis would load: one file, or those that a manifest lists. */
-import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
+
+import { readdirSync, readFileSync, statSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
+import { isPresent } from "#base/files/tolerate.ts";
 import { RedisFileError } from "../redis-files/records.ts";
 import { type ManifestEntry, parseManifest } from "./manifest.ts";
 
@@ -59,7 +61,7 @@ function listedIn(path: string): AppendOnlyFiles {
   }
   const entries = parseManifest(readFileSync(path));
   const paths = pathsIn(path, entries);
-  const missing = paths.find((each) => !existsSync(each));
+  const missing = paths.find((each) => !isPresent(each));
   if (missing === undefined) return { paths, manifest: { path, entries } };
   throw new RedisFileError(
     `lists ${basename(missing)}, which is missing`,

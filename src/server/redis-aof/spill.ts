@@ -2,10 +2,12 @@
  * The spill: a temporary SQLite file for the keys of a replay that do not fit in memory. It has
  * each key's records and deferred commands, in order, and disappears with the process.
  */
+
 import { Database, SQLiteError } from "bun:sqlite";
 import { randomUUID } from "node:crypto";
 import { closeSync, openSync, rmSync } from "node:fs";
 import { join } from "node:path";
+import { removeIfPresent } from "#base/files/tolerate.ts";
 import { databaseOf } from "#core/entries/keys/databases.ts";
 import { KeyFilter } from "./key-filter.ts";
 
@@ -104,6 +106,6 @@ export class Spill<Item> {
 
   close(): void {
     this.#db.close();
-    rmSync(this.#path, { force: true });
+    removeIfPresent(this.#path);
   }
 }

@@ -2,11 +2,12 @@
 
 import { dlopen } from "bun:ffi";
 import { spawn } from "node:child_process";
-import { appendFileSync, rmSync, writeFileSync } from "node:fs";
+import { appendFileSync, writeFileSync } from "node:fs";
 import { basename } from "node:path";
-import { attempt } from "#base/attempt.ts";
+import { removeIfPresent } from "#base/files/tolerate.ts";
 import type { Logger } from "#base/logging/log.ts";
 import { CommandEnd, CommandError, EXIT, UsageError } from "#base/process/exit-code.ts";
+import { despiteFailingDisk, throwIfBug } from "#core/storage/disk/disk-error.ts";
 import { isDiskFull } from "./files/disk.ts";
 
 /** Internal variable. It marks the process that runs in the background. */
@@ -57,16 +58,18 @@ export function openLogFile(path: string): (line: string) => void {
         'set logfile to "".',
     );
   }
-  return (line) => attempt(() => appendFileSync(path, `${line}\n`));
+  // As in Redis, a line that can't be written is lost, and the node keeps serving.
+  return (line) => despiteFailingDisk(() => appendFileSync(path, `${line}\n`));
 }
 
 /** Writes the PID file, and removes it on exit. As in Redis, a failure is only a warning. */
 export function writePidFile(path: string, logger: Logger): void {
-  const remove = () => attempt(() => rmSync(path));
+  const remove = () => despiteFailingDisk(() => removeIfPresent(path));
   try {
     writeFileSync(path, `${process.pid}\n`);
     process.on("exit", remove);
   } catch (error) {
+    throwIfBug(error);
     // On a full disk, the file was created but is empty.
     if (isDiskFull(error)) remove();
     const advice = isDiskFull(error) ? "its disk is full" : "check its directory and permissions";

@@ -3,8 +3,9 @@
  * this, and not the entry point, which a service may replace or bypass with a shell.
  */
 
-import { existsSync } from "node:fs";
 import { join } from "node:path";
+import { isPresent } from "#base/files/tolerate.ts";
+import { despiteFailingDisk } from "#core/storage/disk/disk-error.ts";
 import { type Environment, SettingError } from "../config/setting.ts";
 import type { RedisConfig } from "./config/read.ts";
 
@@ -31,7 +32,8 @@ interface Service {
  */
 export function checkImage({ config, env, isOpen }: Service, root = "/"): string | undefined {
   if (!env.KVNODE_IN_IMAGE) return undefined;
-  const has = (path: string) => existsSync(join(root, path));
+  // A mount that can't be examined may hold data.
+  const has = (path: string) => despiteFailingDisk(() => isPresent(join(root, path))) ?? true;
   // Match a substring, because the entry point may have copied a private file to a longer path.
   const reads = (path: string) => config.paths.some((each) => each.includes(path));
   const variable = isOpen ? PASSWORD_VARIABLES.find((name) => env[name]) : undefined;

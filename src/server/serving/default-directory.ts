@@ -2,8 +2,8 @@
  * Explains the surprises of a data directory that the user has not chosen, and may not know about.
  */
 
-import { existsSync } from "node:fs";
 import { join } from "node:path";
+import { DENIED, hasCode, isPresent } from "#base/files/tolerate.ts";
 import { DATABASE_FILE, IN_MEMORY } from "#base/process/data-names.ts";
 import { UsageError } from "#base/process/exit-code.ts";
 import { kvnode, named } from "#base/text/terms.ts";
@@ -11,10 +11,11 @@ import { count } from "#base/text/words.ts";
 import { StorageError } from "#core/contracts/interfaces/storage.ts";
 import { hasOnlyBeenAlone } from "#core/replication/node/lone-data.ts";
 import type { Node } from "#core/replication/node/node.ts";
+import { despiteFailingDisk } from "#core/storage/disk/disk-error.ts";
 import { isDefaultDirectory } from "../config/data-directory.ts";
 import type { GroupNodeSettings } from "../config/settings.ts";
 
-const NOT_WRITABLE = /^(EACCES|EPERM|EROFS)$/;
+const isVisible = (path: string) => despiteFailingDisk(() => isPresent(path));
 
 /**
  * Adds the choice of memory to the error of a node that could not begin to store data. That applies
@@ -24,15 +25,15 @@ export function withBothChoices(error: unknown, directory: string | undefined): 
   if (!(error instanceof StorageError) || directory === undefined) return error;
   const { cause, message } = error;
   const code = (cause as NodeJS.ErrnoException | undefined)?.code;
-  if (code === undefined || existsSync(join(directory, DATABASE_FILE))) return error;
+  if (code === undefined || isVisible(join(directory, DATABASE_FILE))) return error;
   const orMemory = `or set ${named("DATA_DIR")}=${IN_MEMORY} to keep the data only in memory.`;
-  if (isDefaultDirectory(directory) && !existsSync(directory)) {
+  if (isDefaultDirectory(directory) && !isVisible(directory)) {
     return new UsageError(
       `The default data directory ${directory} can't be created (${code}); set ` +
         `${named("DATA_DIR")} to a writable directory, ${orMemory}`,
     );
   }
-  if (!NOT_WRITABLE.test(code)) return error;
+  if (!hasCode(cause, DENIED)) return error;
   return new StorageError(message.replace(/\.$/, `, ${orMemory}`), { cause });
 }
 

@@ -8,6 +8,7 @@ import { FilesLost, type Storage, type StoredGroup } from "#core/contracts/inter
 import type { Replica } from "#core/entries/replica.ts";
 import { LoadedEntries, loadInSteps } from "#core/replication/replica-contents.ts";
 import { snapshotsIn, storedBytes } from "#core/storage/database/data-directory.ts";
+import { despiteFailingDisk } from "#core/storage/disk/disk-error.ts";
 import { createMemoryStorage } from "#core/storage/memory.ts";
 import type { MigrationOptions } from "#core/storage/migrations/node-file.ts";
 import { snapshotDirectory, snapshotPathOf } from "#core/storage/snapshots/snapshot-directory.ts";
@@ -114,7 +115,9 @@ export async function loadStorage(options: LoadOptions): Promise<NodeStorage> {
   const opening = { directory, nodeId, maxMemoryBytes, isSingle, onStrayFiles, unixClock, logger };
   // Open a small directory in one step, unless it has snapshot files. This shortcut does not read a
   // partition until that partition is opened, which is too late to reject a damaged file.
-  if (bytes < LARGE_BYTES && !image.exists && snapshotsIn(directory).length === 0) {
+  // Either way of opening reports a directory that can't be read.
+  const hasFiles = despiteFailingDisk(() => image.exists || snapshotsIn(directory).length > 0);
+  if (bytes < LARGE_BYTES && !hasFiles) {
     return serving(openSqliteStorage(opening));
   }
 
@@ -162,10 +165,7 @@ export async function loadStorage(options: LoadOptions): Promise<NodeStorage> {
 
 /** Adds the snapshot files to the database, and guards all of them against a removal. */
 function withFiles(rows: DiskStorage, directory: string, { adviceOnLoss, logger }: LoadOptions) {
-  const files = new StorageWithFiles(
-    rows,
-    snapshotDirectory(directory, () => rows.findLoss()),
-  );
+  const files = new StorageWithFiles(rows, snapshotDirectory(directory, rows));
   function findLostSnapshot(): FilesLost | undefined {
     const name = files.findLost();
     if (name === undefined) return undefined;

@@ -3,9 +3,11 @@
  * example, one marker says that the RDB file contains every write. Any other kind of node that uses
  * the directory must remove the markers.
  */
-import { existsSync, rmSync } from "node:fs";
+
+import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { syncDirectory } from "#base/files/drive.ts";
+import { isPresent } from "#base/files/tolerate.ts";
 import { withAdvice } from "#core/storage/disk/refused-access.ts";
 
 export const MARKS = {
@@ -22,7 +24,7 @@ export const MARKS = {
 export function removeMarks(directory: string, isSynced = true): void {
   const remove = () => {
     const paths = Object.values(MARKS).map((name) => join(directory, name));
-    const found = paths.filter(existsSync);
+    const found = paths.filter(isPresent);
     for (const path of found) rmSync(path);
     if (found.length > 0 || !isSynced) syncDirectory(directory);
   };

@@ -2,8 +2,9 @@
  * Loads and saves the image, a copy of the replicas' memory that makes a restart fast, and logs why
  * if it can't; see src/core/storage/DESIGN.md.
  */
-import { existsSync } from "node:fs";
+
 import { join } from "node:path";
+import { isPresent } from "#base/files/tolerate.ts";
 import type { Logger } from "#base/logging/log.ts";
 import { DATABASE_FILE } from "#base/process/data-names.ts";
 import { StorageError } from "#core/contracts/interfaces/storage.ts";
@@ -45,7 +46,7 @@ export class RestartImage {
   }
 
   get exists(): boolean {
-    return existsSync(imagePathOf(this.#context.databasePath));
+    return isPresent(imagePathOf(this.#context.databasePath));
   }
 
   *loading(): Generator<undefined> {

@@ -8,24 +8,30 @@ import { Database } from "bun:sqlite";
 import {
   close,
   closeSync,
-  existsSync,
   mkdirSync,
   openSync,
   readdirSync,
   readSync,
   renameSync,
-  rmSync,
   statSync,
 } from "node:fs";
 import { dirname, join } from "node:path";
-import { attempt } from "#base/attempt.ts";
 import { syncDirectory } from "#base/files/drive.ts";
 import { createPrivate, makePrivate } from "#base/files/private.ts";
+import {
+  isPresent,
+  MISSING,
+  removeIfPossible,
+  removeIfPresent,
+  statIfPresent,
+  tolerating,
+  UNREADABLE,
+} from "#base/files/tolerate.ts";
 import { DATABASE_FILE } from "#base/process/data-names.ts";
 import { named } from "#base/text/terms.ts";
 import { StorageError } from "../../contracts/interfaces/storage.ts";
 import { type DirectoryLock, lockDirectory } from "../disk/directory-lock.ts";
-import { damageError, toOpeningError } from "../disk/disk-error.ts";
+import { damageError, despiteFailingDisk, toOpeningError } from "../disk/disk-error.ts";
 import { checkAccess, withAdvice } from "../disk/refused-access.ts";
 import { createTables, NODE_SCHEMA, type Schema } from "../formats/schema.ts";
 import { removeWal } from "./wal.ts";
@@ -38,7 +44,7 @@ const OWN_NAME = /^kvnode\.((db(\.new)?|lock)(-wal|-shm|-journal)?|log-[01]|imag
 const DATA_NAME = /^(kvnode\.(db|lock|log-|image|torn|snapshot-)|lost-writes-)/;
 
 export function snapshotsIn(directory: string): string[] {
-  const names = attempt(() => readdirSync(directory)) ?? [];
+  const names = tolerating(MISSING, () => readdirSync(directory)) ?? [];
   return names.flatMap((name) => (SNAPSHOT_NAME.test(name) ? join(directory, name) : []));
 }
 
@@ -52,15 +58,15 @@ export function imagePathOf(databasePath: string): string {
 }
 
 /**
- * Removes the memory image that a clean stop has left. A failure costs only disk space, because an
- * image is never used once the database has changed.
+ * Removes the memory image that a clean stop has left. One that stays costs only disk space, because
+ * an image is never used once the database has changed.
  */
 export function removeImage(databasePath: string): void {
-  removeQuietly(imagePathOf(databasePath));
+  discard(imagePathOf(databasePath));
 }
 
-export function removeQuietly(path: string): void {
-  attempt(() => freeingInBackground(path, () => rmSync(path)));
+export function discard(path: string): void {
+  freeingInBackground(path, () => removeIfPossible(path));
 }
 
 /** Reads a part of a file. Whatever lies beyond the end of the file reads as zeros. */
@@ -75,11 +81,14 @@ export function readPart(path: string, { position = 0, length = 0 }): Buffer {
   }
 }
 
-/** The size of all files that hold data. Those that can't be read count as empty. */
+/** Estimates the size of all files that hold data. It is 0 if they can't be examined. */
 export function storedBytes(directory: string): number {
   const path = join(directory, DATABASE_FILE);
-  const files = [path, `${path}-wal`, ...logPathsOf(path), ...snapshotsIn(directory)];
-  return files.filter(existsSync).reduce((sum, file) => sum + statSync(file).size, 0);
+  const measure = () => {
+    const files = [path, `${path}-wal`, ...logPathsOf(path), ...snapshotsIn(directory)];
+    return files.reduce((sum, file) => sum + (statIfPresent(file)?.size ?? 0), 0);
+  };
+  return despiteFailingDisk(measure) ?? 0;
 }
 
 /**
@@ -97,13 +106,13 @@ export function openDataDirectory(
   const path = join(directory, DATABASE_FILE);
   const lock = lockDirectory(directory, nodeId, () => makeRoom?.(path));
   try {
-    keepFromOthers(directory);
-    if (existsSync(path)) {
+    run(`${directory} can't be closed to other users`, () => keepFromOthers(directory));
+    if (run(`${path} can't be read`, () => isPresent(path))) {
       run(`${path} can't be read`, () => checkFile(path, schema));
       // A crash may have left a part of a rewrite.
       run(`${unfinishedPathOf(path)} can't be removed`, () => removeUnfinished(path));
     } else {
-      checkNoRemains(path, schema);
+      run(`${directory} can't be read`, () => checkNoRemains(path, schema));
       run(`${path} can't be created`, () => createDatabase(path, schema));
     }
     return { lock, path };
@@ -127,7 +136,7 @@ function makeDirectory(directory: string): void {
  * is not the node's own, and keeps its mode.
  */
 function keepFromOthers(directory: string): void {
-  const names = attempt(() => readdirSync(directory)) ?? [];
+  const names = readdirSync(directory);
   for (const name of names) if (DATA_NAME.test(name)) makePrivate(join(directory, name));
   if (names.every((name) => DATA_NAME.test(name) || name === "lost+found")) makePrivate(directory);
 }
@@ -147,7 +156,7 @@ function checkFile(path: string, schema: Schema): void {
 /** A WAL or log without a database means that the database was lost. They are useless alone. */
 function checkNoRemains(path: string, schema: Schema): void {
   const candidates = [`${path}-wal`, `${path}-journal`, ...logPathsOf(path)];
-  const remains = candidates.find((file) => existsSync(file)) ?? snapshotsIn(dirname(path))[0];
+  const remains = candidates.find(isPresent) ?? snapshotsIn(dirname(path))[0];
   if (remains === undefined) return;
   const problem = `${remains} exists, but ${path} is missing`;
   throw damageError("mismatch", problem, { advice: schema.recoveryAdvice });
@@ -183,7 +192,7 @@ export function unfinishedPathOf(path: string): string {
 export function removeUnfinished(path: string): void {
   for (const suffix of ["", "-journal", "-wal"]) {
     const file = `${unfinishedPathOf(path)}${suffix}`;
-    if (existsSync(file)) freeingInBackground(file, () => rmSync(file));
+    if (isPresent(file)) freeingInBackground(file, () => removeIfPresent(file));
   }
 }
 
@@ -204,8 +213,9 @@ export function replaceDatabase(path: string): void {
  * blocks at the last close, which can take seconds for a large file.
  */
 function freeingInBackground(path: string, unlink: () => void): void {
+  const hold = () => tolerating([...UNREADABLE, "EMFILE", "ENFILE"], () => openSync(path, "r"));
   // Windows can't replace an open file.
-  const handle = process.platform === "win32" ? undefined : openSync(path, "r");
+  const handle = process.platform === "win32" ? undefined : hold();
   try {
     unlink();
   } finally {

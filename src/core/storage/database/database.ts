@@ -5,7 +5,7 @@ import { dirname } from "node:path";
 import { FLUSHES_DRIVE, syncDirectory } from "#base/files/drive.ts";
 import { named, wayBack } from "#base/text/terms.ts";
 import { StorageError } from "../../contracts/interfaces/storage.ts";
-import { damageError, oneLine, toOpeningError } from "../disk/disk-error.ts";
+import { damageError, despiteFailingDisk, oneLine, toOpeningError } from "../disk/disk-error.ts";
 import { NODE_SCHEMA, readPragma, SCHEMAS, type Schema, versionOf } from "../formats/schema.ts";
 import { abandon } from "./database-files.ts";
 import { CHECKPOINT_PAGES } from "./transactions.ts";
@@ -79,7 +79,7 @@ export function openDatabase(path: string, options: DatabaseOptions = {}): Datab
  * otherwise copy the WAL of a crash into the database.
  */
 export function closeUnchanged(database: Database): void {
-  if (walBytes(database.filename) > 0) abandon(database);
+  if (despiteFailingDisk(() => walBytes(database.filename)) !== 0) abandon(database);
   database.close(true);
 }
 

@@ -10,12 +10,13 @@
  * The first and the last transaction of each WAL change the *stamp*, a row that ties the database
  * to its WAL and commit log (see stamp.ts).
  */
+
 import { type Database, SQLiteError, type Statement } from "bun:sqlite";
-import { attempt } from "#base/attempt.ts";
 import { FLUSHES_DRIVE } from "#base/files/drive.ts";
 import { invariant } from "#base/invariant.ts";
 import { CachedFile } from "../disk/cached-file.ts";
 import { type Deferral, NO_DEFERRAL } from "../disk/deferral.ts";
+import { despiteFailingDisk } from "../disk/disk-error.ts";
 import { FilesInUse } from "../disk/files-in-use.ts";
 import { readPragma } from "../formats/schema.ts";
 import { type LogNeed, newRun, readStamp, type Stamp, writeStamp } from "../formats/stamp.ts";
@@ -242,8 +243,8 @@ export class Transactions {
    * SQLite would otherwise delete a WAL that it has copied, even if the copy is not synced.
    */
   #endBackgroundSyncs(): void {
-    attempt(() => this.settle());
-    attempt(() => this.#setSyncLevel("FULL"));
+    despiteFailingDisk(() => this.settle());
+    despiteFailingDisk(() => this.#setSyncLevel("FULL"));
     this.#paused = undefined;
     if (this.failed || this.#syncLevel !== "FULL") keepWal(this.#database);
   }
@@ -348,8 +349,8 @@ export class Transactions {
       if (error) this.#failure ??= error;
       if (this.#paused === paused) {
         this.#paused = undefined;
-        // If the disk is full, the next transaction repeats the checkpoint and reports that.
-        attempt(() => this.#guarded(() => this.#continue(rest)));
+        // The next transaction throws a failure, or repeats a checkpoint that lacked room.
+        despiteFailingDisk(() => this.#guarded(() => this.#continue(rest)));
       }
       this.#deferral.syncEnded(this.#failure);
     });
@@ -405,11 +406,8 @@ export class Transactions {
   }
 
   #undo(): void {
-    try {
-      if (this.#database.inTransaction) this.#database.run("ROLLBACK");
-    } catch {
-      // The rollback failed too. The next transaction retries it and reports the error.
-    }
+    // If the rollback fails too, the next transaction retries it and reports the error.
+    if (this.#database.inTransaction) despiteFailingDisk(() => this.#database.run("ROLLBACK"));
   }
 }
 

@@ -6,8 +6,9 @@
  * the last commit before it.
  */
 
-import { closeSync, existsSync, openSync, readSync, rmSync, statSync, truncateSync } from "node:fs";
+import { closeSync, openSync, readSync, truncateSync } from "node:fs";
 import { own, syncFile, syncPath } from "#base/files/drive.ts";
+import { isPresent, removeIfPresent, statIfPresent } from "#base/files/tolerate.ts";
 import type { ReadPart } from "../disk/files-in-use.ts";
 
 export const HEADER_BYTES = 32;
@@ -24,7 +25,7 @@ export const walOf = (databasePath: string) => `${databasePath}-wal`;
  */
 export function rewriteWal(databasePath: string): void {
   const path = walOf(databasePath);
-  if (!existsSync(path)) return;
+  if (!isPresent(path)) return;
   const handle = openSync(path, "r+");
   try {
     const chunk = Buffer.allocUnsafe(CHUNK_BYTES);
@@ -48,7 +49,7 @@ export function syncWal(databasePath: string): void {
 
 /** The size of the WAL file, or 0 if there is none. */
 export function walBytes(databasePath: string): number {
-  return statSync(walOf(databasePath), { throwIfNoEntry: false })?.size ?? 0;
+  return statIfPresent(walOf(databasePath))?.size ?? 0;
 }
 
 /** Whether the last of these frames exists, and has the salt of the WAL's header. */
@@ -61,7 +62,7 @@ export function hasFrames(read: ReadPart, frames: number, pageBytes: number): bo
 
 /** Removes the emptied WAL of a closed database, which the SQLite of macOS leaves behind. */
 export function removeWal(databasePath: string): void {
-  rmSync(walOf(databasePath), { force: true });
+  removeIfPresent(walOf(databasePath));
 }
 
 /** Truncates the WAL to `frames` frames, so that an open connection can't checkpoint the rest. */

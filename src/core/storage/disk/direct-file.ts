@@ -3,10 +3,12 @@
  * (O_DIRECT), so one system call writes and syncs, with no copy and no search for dirty pages. That
  * saves a fifth of a commit's CPU time and a tenth of its latency.
  */
+
 import { ptr } from "bun:ffi";
 import { closeSync, constants, ftruncateSync, writeSync } from "node:fs";
 import { own, syncData } from "#base/files/drive.ts";
 import { PRIVATE_FILE } from "#base/files/private.ts";
+import { hasCode } from "#base/files/tolerate.ts";
 import { openFile } from "#base/net/open-files.ts";
 
 /** O_DIRECT requires file offsets, lengths and memory addresses to be multiples of this. */
@@ -60,7 +62,7 @@ function openDirect(path: string): number | undefined {
     return handle;
   } catch (error) {
     if (handle !== undefined) closeSync(handle);
-    if ((error as { code?: unknown }).code === "EINVAL") return undefined;
+    if (hasCode(error, ["EINVAL"])) return undefined;
     throw error;
   }
 }

@@ -3,14 +3,14 @@
  * separate file. The system releases it when the process exits, even on kill -9, and a node that is
  * locked out can still read the holder's name from the file.
  */
+
 import { Database, SQLiteError } from "bun:sqlite";
 import { randomUUID } from "node:crypto";
-import { rmSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { attempt } from "#base/attempt.ts";
+import { removeIfPresent } from "#base/files/tolerate.ts";
 import { adviceOnUpdates, named } from "#base/text/terms.ts";
 import { StorageError } from "../../contracts/interfaces/storage.ts";
-import { primaryCodeOf, toOpeningError } from "./disk-error.ts";
+import { despiteFailingDisk, primaryCodeOf, throwIfBug, toOpeningError } from "./disk-error.ts";
 
 const LOCK_FILE = "kvnode.lock";
 
@@ -89,14 +89,16 @@ function lacksLocks(lockPath: string): boolean {
     probe.run("PRAGMA user_version");
     return false;
   } catch (error) {
+    throwIfBug(error);
     return isLockFailure(error);
   } finally {
-    attempt(() => rmSync(path));
+    despiteFailingDisk(() => removeIfPresent(path));
   }
 }
 
 /** Names the lock's holder for a message. Empty if the holder is still writing its name. */
 function holderIn(database: Database | undefined): string {
-  const holder = attempt(() => database?.prepare("SELECT node, process FROM holder").values()[0]);
+  const read = () => database?.prepare("SELECT node, process FROM holder").values()[0];
+  const holder = despiteFailingDisk(read);
   return holder === undefined ? "" : ` by the node ${holder[0]} (process ${holder[1]})`;
 }

@@ -34,6 +34,40 @@ export function isDamage(error: unknown): boolean {
   return error instanceof DamagedRow || primaryCodeOf(error) === "CORRUPT";
 }
 
+/** Throws unless the error comes from the system, from SQLite, or from a check of the files. */
+export function throwIfBug(error: unknown): undefined {
+  const isKnown = [SQLiteError, StorageError, DamagedRow].some((kind) => error instanceof kind);
+  if (!isKnown && typeof (error as { syscall?: unknown } | null)?.syscall !== "string") throw error;
+}
+
+/**
+ * Returns undefined after any error of the disk. Use it only if `onFailure` or another step reports
+ * the failing disk, and name that step in ../ERRORS.md.
+ */
+export function despiteFailingDisk<T>(
+  action: () => T,
+  onFailure?: (error: unknown) => void,
+): T | undefined {
+  try {
+    return action();
+  } catch (error) {
+    throwIfBug(error);
+    onFailure?.(error);
+    return undefined;
+  }
+}
+
+/** Returns undefined if the contents of the database at `path` keep `read` from succeeding. */
+export function unlessDamaged<T>(path: string, read: () => T): T | undefined {
+  try {
+    return read();
+  } catch (error) {
+    const known = toOpeningError(error, path);
+    if (!(known instanceof StorageError) || known.damage === undefined) throw error;
+    return undefined;
+  }
+}
+
 /**
  * Converts a disk error to a StorageError that mentions `path`. Any other error is a bug and is
  * returned unchanged.

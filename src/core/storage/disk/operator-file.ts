@@ -1,11 +1,12 @@
 /** Files that a node writes for its operator. Each gets its name only when it is complete. */
 
-import { closeSync, mkdtempSync, openSync, readdirSync, renameSync, rmSync } from "node:fs";
+import { closeSync, mkdtempSync, openSync, readdirSync, renameSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
-import { attempt as quietly } from "#base/attempt.ts";
 import { own, syncDirectory, syncFile } from "#base/files/drive.ts";
+import { removeIfPossible, removeIfPresent } from "#base/files/tolerate.ts";
 import type { CreateFile, OperatorFile } from "../../contracts/interfaces/storage.ts";
+import { despiteFailingDisk } from "./disk-error.ts";
 import { withAdvice } from "./refused-access.ts";
 
 const SAVED = /^lost-writes-.*\.jsonl$/;
@@ -13,24 +14,28 @@ const UNFINISHED = /^lost-writes-.*\.jsonl\.new$/;
 
 /** Lists the finished files in the data directory. */
 export function savedFilesIn(dataDirectory: string | undefined): string[] {
-  return pathsIn(dataDirectory, SAVED);
+  // A node must answer a request for its status on a failing disk too.
+  return despiteFailingDisk(() => pathsIn(dataDirectory, SAVED)) ?? [];
 }
 
 function pathsIn(directory: string | undefined, pattern: RegExp): string[] {
   if (directory === undefined) return [];
-  const names = quietly(() => readdirSync(directory)) ?? [];
+  const names = readdirSync(directory);
   return names.flatMap((name) => (pattern.test(name) ? resolve(directory, name) : [])).sort();
 }
 
 /**
  * Creates files in the data directory, which must be locked, or else in a private temporary one.
+ * Throws StorageError.
  */
 export function filesIn(dataDirectory: string | undefined): CreateFile {
   // A killed process has left these. It dropped nothing, and the next attempt needs their room.
-  for (const path of pathsIn(dataDirectory, UNFINISHED)) quietly(() => rmSync(path));
+  if (dataDirectory !== undefined) {
+    writing(dataDirectory, () => pathsIn(dataDirectory, UNFINISHED).forEach(removeIfPossible));
+  }
   let directory = dataDirectory && resolve(dataDirectory);
   return (name) =>
-    attempt(directory ?? tmpdir(), () => {
+    writing(directory ?? tmpdir(), () => {
       directory ??= mkdtempSync(join(tmpdir(), "kvnode-"));
       return openDraft(directory, name);
     });
@@ -43,7 +48,7 @@ function openDraft(directory: string, name: string): OperatorFile {
   let size = 0;
   return {
     append: (text) =>
-      attempt(directory, () => {
+      writing(directory, () => {
         const bytes = Buffer.from(text);
         own.write(handle, bytes, size);
         size += bytes.length;
@@ -51,23 +56,22 @@ function openDraft(directory: string, name: string): OperatorFile {
         syncFile(handle);
       }),
     finish: () =>
-      attempt(directory, () => {
+      writing(directory, () => {
         renameSync(unfinished, path);
         syncDirectory(directory);
         return path;
       }),
     close() {
-      try {
+      // `append` or `finish` has already reported a failing disk.
+      despiteFailingDisk(() => {
         closeSync(handle);
-        rmSync(unfinished, { force: true });
-      } catch {
-        // The disk is failing, which `append` or `finish` has already reported.
-      }
+        removeIfPresent(unfinished);
+      });
     },
   };
 }
 
-function attempt<T>(directory: string, step: () => T): T {
+function writing<T>(directory: string, step: () => T): T {
   const what = `A file can't be written in ${directory}`;
   return withAdvice(step, { directory, what, otherwise: "check the disk and its free space" });
 }

@@ -1,7 +1,8 @@
 /** Advice for the operator when a path in DATA_DIR is inaccessible. */
+
 import { accessSync, constants, readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { attempt } from "#base/attempt.ts";
+import { tolerating, UNREADABLE } from "#base/files/tolerate.ts";
 import { named } from "#base/text/terms.ts";
 import { StorageError } from "../../contracts/interfaces/storage.ts";
 
@@ -15,6 +16,7 @@ export function adviceFor(code: string, directory: string): string | undefined {
     EROFS: `it is mounted read-only: mount it read-write, ${elsewhere()}`,
     EEXIST: `a file with that name exists: choose another ${named("DATA_DIR")}`,
     ENOTDIR: `part of the path is a file: choose another ${named("DATA_DIR")}`,
+    ELOOP: `its symbolic links form a loop: correct them, ${elsewhere()}`,
     ENOENT: `part of the path is missing: check that its disk is mounted, ${elsewhere()}`,
     ENOSPC: "the disk is full: free some space",
     EDQUOT: "the disk quota is exceeded: free some space, or raise the quota",
@@ -33,7 +35,7 @@ export function adviceFor(code: string, directory: string): string | undefined {
 function permissionAdvice(directory: string): string {
   const user = process.getuid?.();
   if (user === undefined) return `grant access to the user that kvnode runs as, ${elsewhere()}`;
-  const owner = attempt(() => statSync(directory).uid);
+  const owner = tolerating([...UNREADABLE, "EIO"], () => statSync(directory).uid);
   const command = owner === user ? "chmod -R u+rwX" : `chown -R ${user}`;
   const [whose, make] =
     owner === undefined

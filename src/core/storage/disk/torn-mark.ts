@@ -3,13 +3,15 @@
  * the same, and the files may then seem to be from different times. Recovery destroys the damaged
  * record, so the empty file `kvnode.torn` remembers the damage until a start has succeeded.
  */
-import { existsSync, rmSync, writeFileSync } from "node:fs";
+
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { attempt } from "#base/attempt.ts";
 import { syncDirectory } from "#base/files/drive.ts";
 import { PRIVATE_FILE } from "#base/files/private.ts";
+import { isPresent, removeIfPossible } from "#base/files/tolerate.ts";
 import type { StorageError } from "../../contracts/interfaces/storage.ts";
 import { damageError, RECOVERY_ADVICE } from "./disk-error.ts";
+import { withAdvice } from "./refused-access.ts";
 
 const markIn = (directory: string) => join(directory, "kvnode.torn");
 
@@ -18,8 +20,9 @@ export function markTorn(directory: string): void {
   syncDirectory(directory);
 }
 
+/** A mark that stays only makes a later start more careful. */
 export function removeTornMark(directory: string): void {
-  attempt(() => rmSync(markIn(directory), { force: true }));
+  removeIfPossible(markIn(directory));
 }
 
 /**
@@ -31,7 +34,8 @@ export function mismatchUnlessTorn(
   problem: string,
   advice = RECOVERY_ADVICE,
 ): StorageError {
-  return existsSync(markIn(directory))
+  const mark = markIn(directory);
+  return withAdvice(() => isPresent(mark), { directory, what: `${mark} can't be read` })
     ? damageError("corrupt", `${problem}, or a record of the latest writes is damaged`, { advice })
     : damageError("mismatch", problem, { advice });
 }

@@ -1,19 +1,25 @@
 /** The free space of the volume that holds a directory. Each call asks the system. */
+
 import { statfsSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { attempt } from "#base/attempt.ts";
+import { type Codes, tolerating, UNREADABLE, UNSUPPORTED } from "#base/files/tolerate.ts";
 import { DATABASE_FILE } from "#base/process/data-names.ts";
 import { reserveFor, trustedFreeBytes } from "../../contracts/interfaces/disk-space.ts";
 
 /** The space that the commit log and the WAL of a busy node take when the disk has plenty. */
 const COMMIT_ROOM_BYTES = 32 * 1024 * 1024;
+/**
+ * Without a figure, the write itself decides. That holds even for EIO, because a save of the only
+ * copy must be tried although the data directory's disk has failed.
+ */
+const NO_FIGURE: Codes = [...UNREADABLE, ...UNSUPPORTED, "EOVERFLOW", "EINTR", "EIO"];
 
 /**
  * Returns the volume's free bytes. Infinite if the volume does not report its size, so that only a
  * failed write shows that it is full.
  */
 export function freeBytesIn(directory: string): number {
-  const volume = attempt(() => statfsSync(directory));
+  const volume = tolerating(NO_FIGURE, () => statfsSync(directory));
   return volume?.blocks ? volume.bavail * volume.bsize : Number.POSITIVE_INFINITY;
 }
 
@@ -24,7 +30,7 @@ export function trustedFreeBytesIn(directory: string): number {
 
 /** Whether no inode is free. A volume without a fixed number of inodes reports a total of 0. */
 export function lacksInodes(directory: string): boolean {
-  const volume = attempt(() => statfsSync(directory));
+  const volume = tolerating(NO_FIGURE, () => statfsSync(directory));
   return volume !== undefined && volume.files > 0 && volume.ffree === 0;
 }
 
@@ -33,7 +39,8 @@ export function lacksInodes(directory: string): boolean {
  * `usedBytes` is the part of the database that holds data, if the caller knows it.
  */
 export function spareBytesIn(directory: string, usedBytes = Number.POSITIVE_INFINITY): number {
-  const databaseBytes = attempt(() => statSync(join(directory, DATABASE_FILE)).size) ?? 0;
+  const database = join(directory, DATABASE_FILE);
+  const databaseBytes = tolerating(NO_FIGURE, () => statSync(database).size) ?? 0;
   const reserveBytes = reserveFor(Math.min(databaseBytes, usedBytes));
   // Free pages in the database can hold rows but not the log, so they count toward at most half of
   // the reserve.

@@ -4,9 +4,9 @@
  * sync only its own bytes and no metadata. Records whose sync is deferred extend the file instead.
  */
 
-import { rmSync } from "node:fs";
 import { dirname } from "node:path";
 import { syncDirectory } from "#base/files/drive.ts";
+import { removeIfPresent } from "#base/files/tolerate.ts";
 import { invariant } from "#base/invariant.ts";
 import { logPathsOf } from "../database/data-directory.ts";
 import { CachedFile } from "../disk/cached-file.ts";
@@ -279,8 +279,7 @@ export class CommitLog {
 
   /** Removes the files, unless they are no longer this log's. The tables must have everything. */
   remove(): void {
-    for (const { path, watched } of this.#files)
-      if (!watched.check()) rmSync(path, { force: true });
+    for (const { path, watched } of this.#files) if (!watched.check()) removeIfPresent(path);
   }
 
   /** Closes the files without removing them. */
@@ -301,7 +300,7 @@ export class CommitLog {
 
 /** Removes the log files. Call it only when the tables have everything. */
 export function removeLog(databasePath: string): void {
-  for (const path of logPathsOf(databasePath)) rmSync(path, { force: true });
+  for (const path of logPathsOf(databasePath)) removeIfPresent(path);
 }
 
 function forgetRecords(file: LogFile): void {

@@ -11,12 +11,14 @@
  * span may outgrow its limit if a single record exceeds the limit, or if the previous span is not
  * yet checkpointed. So an append's checkpoint work is always bounded by the append's own size.
  */
-import { attempt } from "#base/attempt.ts";
+
+import { NO_ROOM, tolerating } from "#base/files/tolerate.ts";
 import { invariant } from "#base/invariant.ts";
 import { runAtOnce } from "#base/scheduling/time-slice.ts";
 import type { DiskUse } from "../../contracts/interfaces/disk-space.ts";
 import type { Tables } from "../database/tables.ts";
 import type { Deferral } from "../disk/deferral.ts";
+import { despiteFailingDisk } from "../disk/disk-error.ts";
 import type { FilesInUse } from "../disk/files-in-use.ts";
 import type { LoggedChange } from "../formats/log-record.ts";
 import { CheckpointBacklog } from "./checkpoint-backlog.ts";
@@ -242,7 +244,10 @@ export class LoggedCommits {
     this.#checkpointing = undefined;
     this.#backlog = new CheckpointBacklog();
     // The commit has succeeded. After a failure here, the next one goes to the tables too.
-    attempt(() => this.#trimIfShort());
+    despiteFailingDisk(
+      () => tolerating(NO_ROOM, () => this.#trimIfShort()),
+      () => (this.#failed = true),
+    );
   }
 
   /**
@@ -263,8 +268,11 @@ export class LoggedCommits {
   leave(): void {
     const log = this.#log;
     this.#log = undefined;
-    attempt(() => log?.syncNow());
-    log?.close();
+    try {
+      log?.syncNow();
+    } finally {
+      log?.close();
+    }
   }
 
   /** Checkpoints everything and removes the log. If the disk fails, the log is kept. */
@@ -281,7 +289,7 @@ export class LoggedCommits {
       this.#assertTablesSynced();
       log.remove();
     } catch (error) {
-      attempt(() => log.syncNow());
+      despiteFailingDisk(() => log.syncNow());
       throw error;
     } finally {
       this.#log = undefined;

@@ -2,8 +2,10 @@
  * Reads the commit log after a crash. It distinguishes the log's normal end from a damaged record,
  * and from files that were copied at different times.
  */
-import { existsSync, readFileSync, statSync } from "node:fs";
+
+import { readFileSync, statSync } from "node:fs";
 import { dirname } from "node:path";
+import { isPresent } from "#base/files/tolerate.ts";
 import { logPathsOf, readPart } from "../database/data-directory.ts";
 import { CachedFile } from "../disk/cached-file.ts";
 import { BLOCK_BYTES } from "../disk/direct-file.ts";
@@ -37,7 +39,7 @@ export function* readLog(
 ): Generator<LoggedChange[]> {
   const directory = dirname(databasePath);
   const paths = logPathsOf(databasePath);
-  const missing = paths.find((path) => !existsSync(path));
+  const missing = paths.find((path) => !isPresent(path));
   if (missing !== undefined) {
     const problem = `${missing} is missing, and it holds the latest writes to ${databasePath}`;
     throw mismatchUnlessTorn(directory, problem);
@@ -109,7 +111,7 @@ function damagedRecordsMax(bytes: Buffer, end: number, expected: LogStart): numb
 
 /** The path and the salt of each log file whose log must be named in a stamp (FIRST_NUMBER). */
 export function* stampedSalts(databasePath: string): Generator<[string, number]> {
-  for (const path of logPathsOf(databasePath).filter((file) => existsSync(file))) {
+  for (const path of logPathsOf(databasePath).filter(isPresent)) {
     const length = recordLengthAt(readPart(path, { length: BLOCK_BYTES }), 0);
     const bytes = readPart(path, { length: Math.min(length, statSync(path).size) });
     const spanId = spanIdAt(bytes, 0);

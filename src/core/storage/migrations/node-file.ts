@@ -42,7 +42,7 @@ export interface MigrationOptions extends DatabaseOptions {
   readonly isSingle?: boolean;
   /** Set if the node is a single `kvnode redis-server`, whose expiry times are Unix times. */
   readonly unixClock?: OldClock | undefined;
-  readonly logger?: Pick<Logger, "info">;
+  readonly logger?: Pick<Logger, "info" | "warn">;
 }
 
 /**

@@ -4,9 +4,10 @@
  * Nothing is synced, because an image counts only if it is whole and has the hash of the database.
  */
 
-import { closeSync, existsSync, openSync, readSync } from "node:fs";
+import { closeSync, openSync, readSync } from "node:fs";
 import { dirname } from "node:path";
 import { modeLike } from "#base/files/private.ts";
+import { isPresent } from "#base/files/tolerate.ts";
 import { named } from "#base/text/terms.ts";
 import { Replica } from "../../entries/replica.ts";
 import { imagePathOf, logPathsOf, removeImage } from "../database/data-directory.ts";
@@ -63,7 +64,7 @@ export function writeImage(image: Image, context: ImageContext, isLate: () => bo
 /** Throws NoImage or a system error if the rows must be loaded instead. */
 export function* readImage(context: ImageContext): Generator<undefined, Image> {
   const { databasePath, build, maxMemoryBytes } = context;
-  if (!existsSync(imagePathOf(databasePath))) throw new NoImage("The last stop left no image.");
+  if (!isPresent(imagePathOf(databasePath))) throw new NoImage("The last stop left no image.");
   const handle = openSync(imagePathOf(databasePath), "r");
   try {
     const from = new FrameReader(handle);
@@ -90,7 +91,7 @@ export function* readImage(context: ImageContext): Generator<undefined, Image> {
 
 /** Reads the whole file, because neither its size nor its time would reveal damage. */
 function* hashDatabase(path: string): Generator<undefined, number> {
-  if (walBytes(path) > 0 || [`${path}-journal`, ...logPathsOf(path)].some(existsSync)) {
+  if (walBytes(path) > 0 || [`${path}-journal`, ...logPathsOf(path)].some(isPresent)) {
     throw new NoImage("The database was not closed cleanly.");
   }
   const handle = openSync(path, "r");

@@ -4,11 +4,13 @@ import { closeSync, constants, readSync } from "node:fs";
 import { join } from "node:path";
 import { own, syncDirectory, syncFile } from "#base/files/drive.ts";
 import { modeLike } from "#base/files/private.ts";
+import { hasCode, MISSING } from "#base/files/tolerate.ts";
 import { openFile } from "#base/net/open-files.ts";
 import { DATABASE_FILE } from "#base/process/data-names.ts";
 import type { Directory, FilesLost, StorageError } from "../../contracts/interfaces/storage.ts";
-import { removeQuietly, SNAPSHOT_PREFIX, snapshotsIn } from "../database/data-directory.ts";
-import { damageError, toStorageError } from "../disk/disk-error.ts";
+import { discard, SNAPSHOT_PREFIX, snapshotsIn } from "../database/data-directory.ts";
+import { damageError, despiteFailingDisk, toStorageError } from "../disk/disk-error.ts";
+import { withAdvice } from "../disk/refused-access.ts";
 import { mismatchUnlessTorn } from "../disk/torn-mark.ts";
 import { ampleBytesIn } from "../disk/volume.ts";
 
@@ -16,13 +18,22 @@ export function snapshotPathOf(directory: string, name: string): string {
   return join(directory, SNAPSHOT_PREFIX + name);
 }
 
-/** While `findLoss` reports a loss, no file is changed: the directory may be another one. */
-export function snapshotDirectory(
-  directory: string,
-  findLoss?: () => FilesLost | undefined,
-): Directory {
+/** The running storage that uses the directory. */
+interface Owner {
+  /** While it reports a loss, no file is changed: the directory may be another one. */
+  findLoss(): FilesLost | undefined;
+  /** Takes the disk errors of the methods that must not throw. */
+  noteFailure(error: unknown): void;
+}
+
+export function snapshotDirectory(directory: string, owner?: Owner): Directory {
   const databasePath = join(directory, DATABASE_FILE);
   const pathOf = (name: string) => snapshotPathOf(directory, name);
+
+  function fail(error: unknown): void {
+    if (owner === undefined) throw toStorageError(error, databasePath);
+    owner.noteFailure(error);
+  }
 
   function damaged(name: string): StorageError {
     return damageError("corrupt", `${pathOf(name)} holds data and is damaged`);
@@ -45,20 +56,24 @@ export function snapshotDirectory(
         closeSync(handle);
       }
     } catch (error) {
-      const isMissing = (error as NodeJS.ErrnoException).code === "ENOENT";
+      const isMissing = hasCode(error, MISSING);
       throw isMissing ? lacking(name, "missing") : toStorageError(error, pathOf(name));
     }
   }
 
   return {
     damaged,
-    list: () => snapshotsIn(directory).map((path) => path.slice(pathOf("").length)),
-    remove(name) {
-      if (!findLoss?.()) removeQuietly(pathOf(name));
+    list() {
+      const what = `${directory} can't be read`;
+      const paths = withAdvice(() => snapshotsIn(directory), { directory, what });
+      return paths.map((path) => path.slice(pathOf("").length));
     },
-    spareBytes: () => ampleBytesIn(directory),
+    remove(name) {
+      if (!owner?.findLoss()) despiteFailingDisk(() => discard(pathOf(name)), fail);
+    },
+    spareBytes: () => despiteFailingDisk(() => ampleBytesIn(directory), fail) ?? 0,
     write(name, { position, parts, synced }) {
-      const loss = findLoss?.();
+      const loss = owner?.findLoss();
       if (loss) throw loss;
       withFile(name, constants.O_RDWR | (position === 0 ? constants.O_CREAT : 0), (handle) => {
         let at = position;

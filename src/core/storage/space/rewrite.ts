@@ -18,6 +18,7 @@ import { EntryTable, ROW_BYTES } from "../database/entry-table.ts";
 import type { Mirror, Tables } from "../database/tables.ts";
 import { CachedFile } from "../disk/cached-file.ts";
 import type { Deferral } from "../disk/deferral.ts";
+import { despiteFailingDisk, throwIfBug } from "../disk/disk-error.ts";
 import { createTables, NODE_SCHEMA } from "../formats/schema.ts";
 import { createStampTable, newRun, writeStamp } from "../formats/stamp.ts";
 
@@ -136,14 +137,13 @@ export class Rewrite implements Mirror {
     syncPath(unfinishedPathOf(this.#sourcePath));
   }
 
-  /** Removes the new file, unless it has been renamed. It never throws. */
+  /** Removes the new file, unless it has been renamed. It throws no error of the disk. */
   cancel(): void {
-    try {
+    // The next rewrite or start removes the file, or reports why it can't.
+    despiteFailingDisk(() => {
       this.#end();
       removeUnfinished(this.#sourcePath);
-    } catch {
-      // The next rewrite or start removes the file.
-    }
+    });
   }
 
   put(side: number, key: string, entry: Entry): void {
@@ -174,6 +174,7 @@ export class Rewrite implements Mirror {
     try {
       write(this.#target.rows);
     } catch (error) {
+      throwIfBug(error);
       this.#failure = error;
       this.cancel();
     }

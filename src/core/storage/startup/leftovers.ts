@@ -2,13 +2,14 @@
  * Lets a node start on a disk that its own temporary files have filled. An ordinary start removes
  * them too, but only after it has written the lock and replayed the log, which both need room.
  */
-import { existsSync, rmSync } from "node:fs";
+
 import { dirname } from "node:path";
-import { attempt } from "#base/attempt.ts";
+import { isPresent, removeIfPossible, tolerating, UNREADABLE } from "#base/files/tolerate.ts";
 import { FILES_GROUP } from "../../contracts/interfaces/storage.ts";
 import { imagePathOf, snapshotsIn, unfinishedPathOf } from "../database/data-directory.ts";
 import { openDatabase } from "../database/database.ts";
 import { Tables } from "../database/tables.ts";
+import { despiteFailingDisk } from "../disk/disk-error.ts";
 import { recordFromJson } from "../formats/record-json.ts";
 import { readLog } from "../log/read-log.ts";
 import { snapshotDirectory, snapshotPathOf } from "../snapshots/snapshot-directory.ts";
@@ -16,17 +17,17 @@ import { checkLengths } from "../snapshots/snapshot-files.ts";
 import { asidePathsOf, hasStrayFiles } from "./stray-files.ts";
 
 /**
- * Removes temporary files if the disk is nearly full. The directory must be locked. Errors are
- * ignored here, because the rest of the start reports them.
+ * Removes temporary files if the disk is nearly full. The directory must be locked. If the data
+ * can't be read, no snapshot file is removed, and the rest of the start reports the reason.
  */
 export function removeLeftovers(databasePath: string): void {
-  if (!existsSync(databasePath)) return;
+  if (!tolerating(UNREADABLE, () => isPresent(databasePath))) return;
   if (snapshotDirectory(dirname(databasePath)).spareBytes() > 0) return;
-  const unnamed = attempt(() => unnamedSnapshots(databasePath)) ?? [];
+  const unnamed = despiteFailingDisk(() => unnamedSnapshots(databasePath)) ?? [];
   const temporary = [imagePathOf(databasePath), unfinishedPathOf(databasePath)];
   for (const path of [...temporary, ...asidePathsOf(databasePath), ...unnamed]) {
     // Not in the background, because the next write needs the room.
-    attempt(() => rmSync(path));
+    removeIfPossible(path);
   }
 }
 

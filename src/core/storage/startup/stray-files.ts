@@ -3,19 +3,21 @@
  * another run, as after a restore. It compares their stamps (see ../formats/stamp.ts). This must
  * precede any connection to the database, because SQLite would apply the WAL.
  */
+
 import { constants, Database } from "bun:sqlite";
-import { existsSync, renameSync, statSync } from "node:fs";
+import { renameSync, statSync } from "node:fs";
 import { dirname } from "node:path";
 import { pathToFileURL } from "node:url";
 import { attempt } from "#base/attempt.ts";
 import { FLUSHES_DRIVE, syncDirectory } from "#base/files/drive.ts";
+import { isPresent } from "#base/files/tolerate.ts";
 import { QUORUM_KEY, quorumOf } from "../../entries/group/quorum-entry.ts";
 import { logPathsOf, readPart } from "../database/data-directory.ts";
 import type { DirectoryOptions } from "../database/database.ts";
 import { EntryTable } from "../database/entry-table.ts";
 import { walOf } from "../database/wal.ts";
 import { scanWal, type WalScan } from "../database/wal-scan.ts";
-import { DamagedRow, damageError, RECOVERY_ADVICE } from "../disk/disk-error.ts";
+import { DamagedRow, damageError, RECOVERY_ADVICE, unlessDamaged } from "../disk/disk-error.ts";
 import { markTorn, mismatchUnlessTorn } from "../disk/torn-mark.ts";
 import { recordFromJson } from "../formats/record-json.ts";
 import { readPragma } from "../formats/schema.ts";
@@ -41,7 +43,7 @@ export function setStrayFilesAside(
   { schema, onStrayFiles }: Pick<DirectoryOptions, "schema" | "onStrayFiles">,
 ): void {
   if (!hasStrayFiles(path, schema?.recoveryAdvice)) return;
-  const files = runFilesOf(path).filter((file) => existsSync(file));
+  const files = runFilesOf(path).filter(isPresent);
   if (onStrayFiles === undefined || withoutWal(path, hasPeers)) {
     const problem = `${path} was restored over the files of another run (${files.join(", ")})`;
     const advice =
@@ -91,7 +93,7 @@ function isLogStray(path: string, wal: WalScan, advice: string): boolean {
   for (const [file, salt] of stampedSalts(path)) {
     // Without its WAL, the database may be unreadable if an earlier release was killed during a WAL
     // checkpoint.
-    const stamp = wal.stamps.at(-1) ?? attempt(() => withoutWal(path, checkedStamp));
+    const stamp = wal.stamps.at(-1) ?? unlessDamaged(path, () => withoutWal(path, checkedStamp));
     if (stamp === undefined || stamp.log.salt === salt) continue;
     if (stamp.run !== salt && wal.databaseBytes === 0 && !withoutWal(path, needsLog)) return true;
     throw mismatchUnlessTorn(dirname(path), differentTimes(file, path), advice);
@@ -121,7 +123,7 @@ function stampUnder({ stamps, stampPage }: WalScan, path: string): Stamp {
   const stamp = stampInPage(readPart(path, stampPage));
   if (stamp !== undefined) return stamp;
   if (stamps[0]?.previousRun !== NO_STAMP.run) return withoutWal(path, checkedStamp);
-  return attempt(() => withoutWal(path, readStamp)) ?? NO_STAMP;
+  return unlessDamaged(path, () => withoutWal(path, readStamp)) ?? NO_STAMP;
 }
 
 /**

@@ -2,7 +2,8 @@
 
 import { globSync, readFileSync, realpathSync, statSync } from "node:fs";
 import { resolve } from "node:path";
-import { attempt } from "#base/attempt.ts";
+import { isPresent } from "#base/files/tolerate.ts";
+import { despiteFailingDisk } from "#core/storage/disk/disk-error.ts";
 import { NotAllowed, SettingError } from "../../config/setting.ts";
 import { ALIASES, HARMLESS, HONORED, UNSAFE } from "./directives.ts";
 import { checkIgnored, WARNED } from "./ignored.ts";
@@ -36,9 +37,14 @@ export function readConfig(args: Arguments, input?: Buffer, directory = "."): Re
 }
 
 export function readLines(path: string, split = splitWords): Line[] {
-  let content: Buffer;
+  const content = reading(path, () => readFileSync(path));
+  return linesOfFile(content, path, split);
+}
+
+/** Runs `read`, and turns its error into a SettingError that names `path`. */
+export function reading<T>(path: string, read: () => T): T {
   try {
-    content = readFileSync(path);
+    return read();
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
     // Docker creates a directory if the source of a mount is missing.
@@ -47,7 +53,6 @@ export function readLines(path: string, split = splitWords): Line[] {
       `${quotePath(path)} can't be read (${code}): ${advice} and its permissions.`,
     );
   }
-  return linesOfFile(content, path, split);
 }
 
 /**
@@ -80,8 +85,8 @@ class Reader {
   }
 
   addFile(path: string): void {
-    // A pipe, as in `<(…)`, has no real path.
-    const real = attempt(() => realpathSync(path)) ?? path;
+    // A pipe, as in `<(…)`, has no real path. `readLines` reports a file that can't be read.
+    const real = despiteFailingDisk(() => realpathSync(path)) ?? path;
     if (this.#open.has(real)) throw new NotAllowed(`${path} includes itself, so remove this line`);
     this.#open.add(real);
     this.#config.paths.push(path);
@@ -102,7 +107,8 @@ class Reader {
     const [refusal] = this.#unsafe.values();
     if (refusal !== undefined) throw new SettingError(refusal);
     const { dir } = this.#config.values;
-    if (attempt(() => statSync(dir).isDirectory())) return this.#config;
+    const isDirectory = reading(dir, () => isPresent(dir) && statSync(dir).isDirectory());
+    if (isDirectory) return this.#config;
     throw new SettingError(
       `dir is not allowed: there is no directory ${quotePath(dir)}; create it.`,
     );

@@ -6,9 +6,10 @@ import { resolve } from "node:path";
 import { createSecureContext } from "node:tls";
 import { attempt, succeeds } from "#base/attempt.ts";
 import type { TlsPolicy } from "#base/endpoints/tls-policy.ts";
+import { tolerating, UNREADABLE } from "#base/files/tolerate.ts";
 import { SettingError } from "../../config/setting.ts";
 import type { Parsed } from "../../config/values.ts";
-import type { RedisConfig } from "./read.ts";
+import { type RedisConfig, reading } from "./read.ts";
 import { quotePath } from "./syntax.ts";
 import type { Variables } from "./variables.ts";
 
@@ -104,9 +105,13 @@ function toRuntimeCiphers(list: string): string {
 function authoritiesOf(values: Values): string | undefined {
   if (!values["tls-ca-cert-dir"]) return undefined;
   const directory = resolve(values.dir, values["tls-ca-cert-dir"]);
-  const certificates = (attempt(() => readdirSync(directory)) ?? [])
+  // OpenSSL skips what it can't open, such as the link to a certificate that was removed.
+  const ifReadable = <T>(path: string, read: (path: string) => T) =>
+    reading(path, () => tolerating(UNREADABLE, () => read(path)));
+  const certificates = (ifReadable(directory, (path) => readdirSync(path)) ?? [])
     .filter((name) => HASHED_NAME.test(name))
-    .map((name) => attempt(() => new X509Certificate(readFileSync(resolve(directory, name)))))
+    .map((name) => ifReadable(resolve(directory, name), (path) => readFileSync(path)))
+    .map((bytes) => bytes && attempt(() => new X509Certificate(bytes)))
     .filter((certificate) => certificate !== undefined);
   if (certificates.length > 0) return certificates.join("\n");
   if (values["tls-ca-cert-file"]) return undefined;

@@ -1,9 +1,12 @@
 /** The backup copies of Redis's files that kvnode keeps. Restarts never make duplicates. */
+
 import { dirname, join, relative } from "node:path";
 import { makePrivate } from "#base/files/private.ts";
+import { hasCode, tolerate, UNREADABLE, UNREMOVABLE, UNSUPPORTED } from "#base/files/tolerate.ts";
 import type { Logger } from "#base/logging/log.ts";
 import { CommandError, EXIT } from "#base/process/exit-code.ts";
 import { roundBytes } from "#base/text/bytes.ts";
+import { throwIfBug } from "#core/storage/disk/disk-error.ts";
 import type { FileSettings } from "../file-settings.ts";
 import { disk, isDiskFull, namesIn, stamped } from "./disk.ts";
 import { type Found, find } from "./found.ts";
@@ -13,6 +16,8 @@ import { ampleRoomFor, roomBeside } from "./room.ts";
 export const COPY_DRAFT = "temp-kvnode-originals";
 const ORIGINALS = "kvnode-originals-";
 const LAST_SAVE = "kvnode-last-save";
+
+class NoRoomToCopy extends CommandError {}
 
 export function originalsIn({ directory }: FileSettings): string[] {
   return namesIn(directory).flatMap((it) => (it.startsWith(ORIGINALS) ? join(directory, it) : []));
@@ -43,9 +48,20 @@ export async function preserve(
 }
 
 /**
- * Copies the last save to `kvnode-last-save`, and resolves to that folder, unless space is short.
+ * Copies the last save to `kvnode-last-save`, and resolves to that folder. The copy is optional, so
+ * it is left out if space is short, or if the volume refuses it.
  */
 export async function keepLastSave(files: FileSettings, save: Found): Promise<string | undefined> {
+  try {
+    return await copyLastSave(files, save);
+  } catch (error) {
+    const isRefused = hasCode(error, [...UNREMOVABLE, ...UNSUPPORTED, "EFBIG"]);
+    if (!isRefused && !(error instanceof NoRoomToCopy)) throw error;
+    return undefined;
+  }
+}
+
+async function copyLastSave(files: FileSettings, save: Found): Promise<string | undefined> {
   const folder = join(files.directory, LAST_SAVE);
   if (await holds(folder, files, [save])) return folder;
   await disk.remove(folder);
@@ -60,7 +76,7 @@ export function bytesOf(all: readonly Found[]): number {
 
 async function holds(directory: string, files: FileSettings, all: readonly Found[]) {
   for (const { format, checksum } of all) {
-    const copy = await find({ ...files, directory }, format).catch(() => undefined);
+    const copy = await find({ ...files, directory }, format).catch(tolerate(UNREADABLE));
     if (copy?.checksum !== checksum) return false;
   }
   return true;
@@ -91,9 +107,9 @@ async function copyTo(folder: string, { directory }: FileSettings, all: readonly
     await disk.rename(draft, folder);
     await disk.sync(directory);
   } catch (error) {
-    await disk.remove(draft).catch(() => {});
+    await disk.remove(draft).catch(throwIfBug);
     if (!isDiskFull(error)) throw error;
-    throw new CommandError(
+    throw new NoRoomToCopy(
       `kvnode can't keep a copy of Redis's files in ${directory}, because the disk is full or ` +
         `out of inodes; the copy needs ${roundBytes(bytesOf(all))} besides kvnode's own files.`,
       EXIT.temporary,

@@ -2,9 +2,11 @@
  * The disk writes of this folder. Most run on other threads, so that they do not block clients.
  * They are methods of one object so that tests can observe each step.
  */
-import { constants, readdirSync, statSync, writeFileSync } from "node:fs";
+
+import { constants, readdirSync, writeFileSync } from "node:fs";
 import { copyFile, mkdir, open, rename, rm, truncate, writeFile } from "node:fs/promises";
 import { own, syncData, syncInBackground } from "#base/files/drive.ts";
+import { hasCode, MISSING, NO_ROOM, statIfPresent, tolerate } from "#base/files/tolerate.ts";
 
 export const disk = {
   create: (path: string) => open(path, "w"),
@@ -29,15 +31,14 @@ export const disk = {
   copy: (from: string, to: string) => copyFile(from, to, constants.COPYFILE_FICLONE),
   makeDirectory: (path: string) => mkdir(path, { recursive: true }),
   rename: (from: string, to: string) => rename(from, to),
-  remove: (path: string) => rm(path, { recursive: true, force: true }),
+  remove: (path: string) => rm(path, { recursive: true }).catch(tolerate(MISSING)),
   /** Syncs a file or directory. */
   sync: syncInBackground,
 };
 
 export function isDiskFull(error: unknown): boolean {
-  const { code, cause } = error as NodeJS.ErrnoException;
-  if (code === "ENOSPC" || code === "EDQUOT" || code === "SQLITE_FULL") return true;
-  return cause instanceof Error && isDiskFull(cause);
+  const { cause } = error as Error;
+  return hasCode(error, NO_ROOM) || (cause instanceof Error && isDiskFull(cause));
 }
 
 /** Rethrows any error but a full disk. For optional steps, which a start may skip. */
@@ -47,9 +48,7 @@ export function ignoreFullDisk(error: unknown): undefined {
 
 /** The names in a directory. A missing one has none. */
 export function namesIn(directory: string): string[] {
-  return statSync(directory, { throwIfNoEntry: false })?.isDirectory()
-    ? readdirSync(directory)
-    : [];
+  return statIfPresent(directory)?.isDirectory() ? readdirSync(directory) : [];
 }
 
 /** Appends the current UTC time to `prefix`. */

@@ -16,6 +16,7 @@ const ADVICE: Readonly<Record<string, string>> = {
   EROFS: "it is mounted read-only, so mount it read-write",
   EBUSY: "it is a mount point, which can't be replaced, so mount only its parent directory",
   EISDIR: "it is a directory, so move it away",
+  ELOOP: "its symbolic links form a loop, so correct them",
 };
 
 /**

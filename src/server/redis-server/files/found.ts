@@ -1,8 +1,9 @@
 /** Finds Redis's files in `dir`, and recognizes them by checksums. */
-import { existsSync, statSync } from "node:fs";
+
 import { open } from "node:fs/promises";
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
+import { isPresent, statIfPresent } from "#base/files/tolerate.ts";
 import { findAppendOnly } from "../../redis-aof/find.ts";
 import { dataEndOf, hasOnlyMarkerAfter, markerAt } from "../../redis-aof/marker.ts";
 import { RedisFileError } from "../../redis-files/records.ts";
@@ -59,7 +60,7 @@ export function manifestOf({ directory, appendDirname, appendFilename }: FileSet
 /** Returns the RDB file, manifest or single append-only file, or undefined if it is missing. */
 export function locate(files: FileSettings, format: Format): string | undefined {
   const { directory, dbFilename, appendFilename } = files;
-  const exists = (path: string) => statSync(path, { throwIfNoEntry: false }) !== undefined;
+  const exists = (path: string) => statIfPresent(path) !== undefined;
   if (format === "rdb") return [join(directory, dbFilename)].find(exists);
   const manifest = manifestOf(files);
   const single = join(directory, appendFilename);
@@ -72,7 +73,7 @@ export function locate(files: FileSettings, format: Format): string | undefined 
 /** The files that a manifest lists. Undefined if it is damaged, or one of the files is missing. */
 export function listedIn(manifest: string): readonly string[] | undefined {
   try {
-    return existsSync(manifest) ? findAppendOnly(manifest).paths : [];
+    return isPresent(manifest) ? findAppendOnly(manifest).paths : [];
   } catch (error) {
     if (error instanceof RedisFileError) return undefined;
     throw error;

@@ -1,7 +1,8 @@
 /** The error message and exit code of a start that has failed for lack of disk space or inodes. */
+
 import { statfsSync } from "node:fs";
 import { join } from "node:path";
-import { attempt } from "#base/attempt.ts";
+import { tolerating, UNREADABLE } from "#base/files/tolerate.ts";
 import { SocketFileError } from "#base/net/unix-socket.ts";
 import { DATA_FOLDER, DATABASE_FILE } from "#base/process/data-names.ts";
 import { CommandError, EXIT } from "#base/process/exit-code.ts";
@@ -9,7 +10,8 @@ import { roundBytes } from "#base/text/bytes.ts";
 import { size } from "#base/text/words.ts";
 import { ROW_SPACE, reserveFor } from "#core/contracts/interfaces/disk-space.ts";
 import { logPathsOf } from "#core/storage/database/data-directory.ts";
-import { walBytes } from "#core/storage/database/wal.ts";
+import { walOf } from "#core/storage/database/wal.ts";
+import { despiteFailingDisk } from "#core/storage/disk/disk-error.ts";
 import { NoRoomToMigrate } from "#core/storage/migrations/node-file.ts";
 import { sizeOf } from "./load-port.ts";
 
@@ -27,7 +29,9 @@ export function explainFullStart(error: unknown, directory: string): unknown {
   if (error.cause instanceof NoRoomToMigrate) return error;
   const code = rootCodeOf(error);
   // SQLite reports an exceeded quota as a write error, whose message already names both causes.
-  const message = code === "SQLITE_IOERR_WRITE" ? error.message : sentenceFor(code, directory);
+  // If the disk can't be measured, the start's own error stands.
+  const measured = () => despiteFailingDisk(() => sentenceFor(code, directory));
+  const message = code === "SQLITE_IOERR_WRITE" ? error.message : measured();
   return message === undefined ? error : new CommandError(message, EXIT.temporary);
 }
 
@@ -37,8 +41,7 @@ function rootCodeOf(error: Error): unknown {
 
 function sentenceFor(code: unknown, directory: string): string | undefined {
   const data = join(directory, DATA_FOLDER);
-  const volume = attempt(() => statfsSync(data)) ?? attempt(() => statfsSync(directory));
-  if (volume === undefined) return undefined;
+  const volume = tolerating(UNREADABLE, () => statfsSync(data)) ?? statfsSync(directory);
   const { files: inodes, ffree: freeInodes, bavail, bsize } = volume;
   const freeBytes = bavail * bsize;
   const neededBytes = neededBytesIn(data);
@@ -65,8 +68,6 @@ function sentenceFor(code: unknown, directory: string): string | undefined {
  */
 function neededBytesIn(data: string): number {
   const database = join(data, DATABASE_FILE);
-  // The start may have failed because the directory is unreadable, which must remain its error.
-  const wal = attempt(() => walBytes(database)) ?? 0;
-  const replayedBytes = wal + ROW_SPACE * sizeOf(logPathsOf(database));
+  const replayedBytes = sizeOf([walOf(database)]) + ROW_SPACE * sizeOf(logPathsOf(database));
   return START_BYTES + replayedBytes + reserveFor(sizeOf([database]) + replayedBytes);
 }

@@ -1,20 +1,21 @@
 /** Prepares the port that answers until the node has loaded. */
+
 import { statSync } from "node:fs";
 import { join } from "node:path";
-import { attempt } from "#base/attempt.ts";
+import { tolerating, UNREADABLE } from "#base/files/tolerate.ts";
 import type { Logger } from "#base/logging/log.ts";
+import { despiteFailingDisk } from "#core/storage/disk/disk-error.ts";
 import { addCommands } from "../../redis/commands/table/table.ts";
 import { atNode, inGroup } from "../../redis/commands/toolkit/shapes.ts";
 import { LOADING } from "../../redis/dispatch/loading.ts";
 import type { Args } from "../../redis/resp/parser.ts";
 import { fail, integer, type Reply, ReplyError } from "../../redis/resp/reply.ts";
 import type { Client, NodeCommand } from "../../redis/session/client.ts";
-import { findAppendOnly } from "../../redis-aof/find.ts";
 import { STARTED_AT_SECONDS } from "../../serving/gauges.ts";
 import { LoadingPort, type LoadingPortOptions } from "../../serving/loading-port.ts";
 import { freeSocket } from "../../serving/peer-node.ts";
 import type { FileSettings } from "../file-settings.ts";
-import { manifestOf } from "./found.ts";
+import { listedIn, manifestOf } from "./found.ts";
 
 interface Start extends Pick<LoadingPortOptions, "settings" | "isMember"> {
   readonly files: FileSettings;
@@ -30,16 +31,23 @@ export async function prepareLoadingPort(start: Start, logger: Logger, cleanup: 
   if (appendOnly) {
     // Report the load already, because computing the checksum of append-only files may take long,
     // and comes before the decision to load them.
-    const listed = attempt(() => findAppendOnly(manifestOf(files)).paths);
-    const totalBytes = sizeOf(listed ?? [join(files.directory, files.appendFilename)]);
+    // That decision also reports files that can't be read.
+    const totalBytes = despiteFailingDisk(() => appendOnlyBytes(files)) ?? 0;
     port.report({ loadedBytes: 0, totalBytes });
   }
   if (settings.warmUpMs) port.open();
   return port;
 }
 
+function appendOnlyBytes(files: FileSettings): number {
+  const listed = listedIn(manifestOf(files));
+  return sizeOf(listed?.length ? listed : [join(files.directory, files.appendFilename)]);
+}
+
+/** An estimate of disk space. A file that can't be reached counts as empty. */
 export function sizeOf(paths: readonly string[]): number {
-  return paths.reduce((sum, path) => sum + (attempt(() => statSync(path).size) ?? 0), 0);
+  const bytesOf = (path: string) => tolerating(UNREADABLE, () => statSync(path).size) ?? 0;
+  return paths.reduce((sum, path) => sum + bytesOf(path), 0);
 }
 
 /** Stand-ins for the persistence commands during a load. commands.ts replaces them afterward. */

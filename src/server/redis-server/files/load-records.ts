@@ -1,4 +1,5 @@
 /** Chooses the records that a load keeps, and writes them; see ../DESIGN.md. */
+import { InvariantError } from "#base/invariant.ts";
 import type { TimeSlice } from "#base/scheduling/time-slice.ts";
 import type { Proposer } from "#core/contracts/interfaces/proposer.ts";
 import { dataLimitOf, overdraftOf } from "#core/replication/resources/memory.ts";
@@ -190,6 +191,7 @@ export class RecordLoad {
     try {
       if (this.#writes) await this.#batch.write(server.service);
     } catch (error) {
+      if (error instanceof InvariantError) throw error;
       if (isOutOfMemory(error)) {
         this.isOverfull = true;
         this.droppedBytes += this.#batch.bytes;

@@ -1,8 +1,9 @@
 /** Loads Redis's files into a node that has just started empty. */
-import { closeSync, existsSync, openSync } from "node:fs";
+
+import { closeSync, openSync } from "node:fs";
 import { join } from "node:path";
-import { attempt } from "#base/attempt.ts";
 import { KvError } from "#base/errors.ts";
+import { hasCode, isPresent, UNREADABLE } from "#base/files/tolerate.ts";
 import type { Logger } from "#base/logging/log.ts";
 import { DATA_FOLDER } from "#base/process/data-names.ts";
 import { UsageError } from "#base/process/exit-code.ts";
@@ -98,7 +99,7 @@ async function loadFiles(parts: LoadParts): Promise<Partial<Origin>> {
   await records.writeRequired(source.records(onRead));
   const { dropPath, tightPath } = consentPathsOf(files, found);
   const { wasFull, redisBytes } = redisUseOf(source, records, parts);
-  const keepsAll = isSwitch && !wasFull && !existsSync(dropPath);
+  const keepsAll = isSwitch && !wasFull && !isPresent(dropPath);
   if (keepsAll && records.oversized) throw orDrop(records.oversized, dropPath);
   // If no key may be dropped, load as much as the process can hold. If the data then exceeds
   // `maxmemory`, the error can suggest a limit that was measured rather than estimated.
@@ -115,7 +116,7 @@ async function loadFiles(parts: LoadParts): Promise<Partial<Origin>> {
   if (keepsAll && evictableBytes > 0) {
     const shortage =
       droppedKeys > 0 ? "room" : shortageAt(sizes(), { limitBytes, persists: persists(files) });
-    if (shortage === "room" || (shortage === "headroom" && !existsSync(tightPath))) {
+    if (shortage === "room" || (shortage === "headroom" && !isPresent(tightPath))) {
       throw wouldEvict(shortage, { ...sizes(), limitBytes, dropPath, tightPath });
     }
   }
@@ -156,6 +157,15 @@ function openRdb({ found, server }: LoadParts, cleanup: DisposableStack): Source
   };
 }
 
+function startIfReadable(path: string, cleanup: DisposableStack) {
+  try {
+    return readStartOf(cleanup.adopt(openSync(path, "r"), closeSync));
+  } catch (error) {
+    if (!(error instanceof RedisFileError || hasCode(error, UNREADABLE))) throw error;
+    return undefined;
+  }
+}
+
 async function replayAppendOnly(
   parts: LoadParts,
   cleanup: DisposableStack,
@@ -176,8 +186,7 @@ async function replayAppendOnly(
   // Without an RDB base, the append-only files do not say which server wrote them. Take that from
   // the RDB file, which the same server has saved.
   const rdb = join(files.directory, files.dbFilename);
-  const { origin } =
-    base ?? attempt(() => readStartOf(cleanup.adopt(openSync(rdb, "r"), closeSync))) ?? {};
+  const { origin } = base ?? startIfReadable(rdb, cleanup) ?? {};
   const loadedVersion = origin?.loadedVersion ?? (isSingle ? REDIS_6_VERSION : undefined);
   return {
     origin: { ...origin, loadedVersion },

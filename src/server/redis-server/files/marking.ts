@@ -2,9 +2,11 @@
  * Appends a marker to the append-only files before a write that they lack is stored. Redis refuses
  * to load a marked file, so it can't lose that write silently. See ../DESIGN.md.
  */
-import { accessSync, closeSync, constants, rmSync, statSync } from "node:fs";
+
+import { accessSync, closeSync, constants } from "node:fs";
 import { open } from "node:fs/promises";
 import { dirname, join } from "node:path";
+import { MISSING, removeIfPresent, statIfPresent, tolerating } from "#base/files/tolerate.ts";
 import { openFile } from "#base/net/open-files.ts";
 import { runInSlices, UNSTOPPABLE } from "#base/scheduling/time-slice.ts";
 import { withAdvice } from "#core/storage/disk/refused-access.ts";
@@ -40,7 +42,7 @@ export class Marking {
   }
 
   async reserve(): Promise<void> {
-    if (statSync(this.#reserve, { throwIfNoEntry: false })?.size === RESERVE_BYTES) return;
+    if (statIfPresent(this.#reserve)?.size === RESERVE_BYTES) return;
     await disk.write(this.#reserve, "#".repeat(RESERVE_BYTES));
   }
 
@@ -79,7 +81,7 @@ export class Marking {
       if (hasOnlyMarkerAfter(fd, end)) disk.writeSynced(fd, markerAt(end), end);
     } catch (error) {
       if (!isDiskFull(error)) throw error;
-      rmSync(this.#reserve, { force: true });
+      removeIfPresent(this.#reserve);
       disk.writeSynced(fd, markerAt(end), end);
     } finally {
       closeSync(fd);
@@ -88,12 +90,7 @@ export class Marking {
 }
 
 function openIfPresent(path: string | undefined): number | undefined {
-  try {
-    return path === undefined ? undefined : openFile(path, "r+");
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === "ENOENT") return undefined;
-    throw error;
-  }
+  return path === undefined ? undefined : tolerating(MISSING, () => openFile(path, "r+"));
 }
 
 /**

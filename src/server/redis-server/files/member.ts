@@ -1,12 +1,20 @@
 /** A member of a group neither loads nor updates Redis's files, but it must not hide their data. */
-import { existsSync } from "node:fs";
+
 import { join } from "node:path";
-import { attempt } from "#base/attempt.ts";
+import {
+  DENIED,
+  isPresent,
+  NO_ROOM,
+  tolerate,
+  tolerating,
+  UNREADABLE,
+} from "#base/files/tolerate.ts";
 import { DATA_FOLDER } from "#base/process/data-names.ts";
 import { UsageError } from "#base/process/exit-code.ts";
 import { kvnode, named } from "#base/text/terms.ts";
 import { shellWord } from "#base/text/words.ts";
 import type { GroupChange } from "#core/contracts/interfaces/storage.ts";
+import { withAdvice } from "#core/storage/disk/refused-access.ts";
 import { whyNoGroup } from "../../config/redis-files.ts";
 import type { GroupNodeSettings } from "../../config/settings.ts";
 import type { Extension } from "../../serving/extension.ts";
@@ -15,6 +23,7 @@ import { MARKS, removeMarks } from "../../serving/marks.ts";
 import type { ServeInput } from "../../serving/process.ts";
 import type { FileSettings } from "../file-settings.ts";
 import { disk } from "./disk.ts";
+import { explain } from "./errors.ts";
 import { FORMATS, find, formatOf, locate } from "./found.ts";
 import { Ledger } from "./ledger.ts";
 import { placeIn } from "./marking.ts";
@@ -34,7 +43,7 @@ export async function prepareMember(
   const setting = named(members ? "MEMBERS" : role === "leader" ? "FOLLOWERS" : "ROLE");
   const alone = `without ${setting}`;
   const nosave = join(data, MARKS.nosave);
-  if (isOwnFolder && existsSync(nosave)) {
+  if (isOwnFolder && isPresent(nosave)) {
     throw new UsageError(
       `SHUTDOWN NOSAVE has discarded writes that are still in ${data}. To drop them, start this ` +
         `node once ${alone}; to keep them, run \`rm ${shellWord(nosave)}\`.`,
@@ -58,9 +67,8 @@ export async function prepareMember(
   // Detect whether Redis has changed the files since this node last ran alone. `covers` is true
   // only after such a run, because a group member removes the "has every write" marks.
   const hasChanged = isOwnFolder && ledger.covers(found.format) && !ledger.owns(found);
-  // Ignore errors. If this node can't write the files, they do not belong to the Redis that it has
-  // replaced.
-  await watchAppendOnly(files, ledger).catch(() => {});
+  // If this node may not write the files, they do not belong to the Redis that it has replaced.
+  await watchAppendOnly(files, ledger).catch(tolerate([...UNREADABLE, ...DENIED]));
   const beforeJoining = () => {
     ledger.marking?.markStale();
     removeMarks(dataDirectory, false);
@@ -68,8 +76,16 @@ export async function prepareMember(
   return {
     origin,
     unloadedData() {
-      const path = formats.map((each) => attempt(() => locate(files, each))).find(Boolean);
-      return path && whyNoGroup(path, alone);
+      try {
+        const path = formats
+          .values()
+          .map((each) => locate(files, each))
+          .find(Boolean);
+        return path && whyNoGroup(path, alone);
+      } catch (error) {
+        // Files that can't be examined may still have data.
+        return explain(error, files);
+      }
     },
     wrap(storage) {
       const groups = [...storage.load()];
@@ -116,8 +132,11 @@ function coveredUntilJoined(
   directory: string,
   beforeJoining: () => void,
 ): NodeStorage {
-  // If a mark can't be created, as on a full disk, a later start asks the operator what to load.
-  for (const format of FORMATS) attempt(() => disk.mark(join(directory, MARKS[format])));
+  for (const path of FORMATS.map((format) => join(directory, MARKS[format]))) {
+    // If a full disk has no room for a mark, a later start asks the operator what to load.
+    const mark = () => isPresent(path) || tolerating(NO_ROOM, () => disk.mark(path));
+    withAdvice(mark, { directory, what: `${path} can't be created` });
+  }
   let isMarked = true;
   return {
     ...storage,

@@ -70,7 +70,7 @@ export async function serveWithFiles(
   // A signal during the recovery takes effect once the node starts.
   let signal: NodeJS.Signals | undefined;
   if (input.embedder === undefined) void catchStopSignals().then((caught) => (signal = caught));
-  keepFoldersPrivate(files);
+  await Promise.try(keepFoldersPrivate, files).catch(refuse);
   const isLocking =
     (persists(files) && !isMember) || (await Promise.try(wasUsed, files).catch(refuse));
   if (isLocking) {

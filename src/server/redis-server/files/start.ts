@@ -1,12 +1,14 @@
 /** Carries out the decision of a start: keeps kvnode's data, or sets it aside for a load. */
+
 import { randomBytes } from "node:crypto";
-import { accessSync, constants, existsSync } from "node:fs";
+import { accessSync, constants } from "node:fs";
 import { dirname, join } from "node:path";
-import { attempt } from "#base/attempt.ts";
 import { makePrivate } from "#base/files/private.ts";
+import { DENIED, isPresent, tolerate, tolerating, UNREADABLE } from "#base/files/tolerate.ts";
 import type { Logger } from "#base/logging/log.ts";
 import { DATA_FOLDER, DATABASE_FILE } from "#base/process/data-names.ts";
 import type { StorageError } from "#core/contracts/interfaces/storage.ts";
+import { despiteFailingDisk } from "#core/storage/disk/disk-error.ts";
 import { MARKS } from "../../serving/marks.ts";
 import { type FileSettings, persists } from "../file-settings.ts";
 import { howToChooseSave, refusalFor } from "./choices.ts";
@@ -44,7 +46,7 @@ export function wasUsed({ directory }: FileSettings): boolean {
 
 /** Closes kvnode's folders in `dir` to other users. Redis's own files keep their modes. */
 export function keepFoldersPrivate({ directory }: FileSettings): void {
-  for (const name of attempt(() => namesIn(directory)) ?? []) {
+  for (const name of tolerating(UNREADABLE, () => namesIn(directory)) ?? []) {
     const isData = name === DATA_FOLDER || name.startsWith(`${DATA_FOLDER}-`);
     if (isData || isCopyFolder(name)) makePrivate(join(directory, name));
   }
@@ -57,13 +59,13 @@ export function keepFoldersPrivate({ directory }: FileSettings): void {
 export async function prepareStart(files: FileSettings, failure?: StorageError): Promise<Start> {
   const { directory } = files;
   const data = join(directory, DATA_FOLDER);
-  const earlier = new Ledger(existsSync(join(data, DATABASE_FILE)) ? data : undefined);
+  const earlier = new Ledger(isPresent(join(data, DATABASE_FILE)) ? data : undefined);
   await settle(files, earlier);
   const survey = await takeSurvey(files, earlier, failure);
   const decision = decide(survey.facts);
   if (decision.action === "refuse") throw refusalFor(decision.reason, survey);
   const appendOnly = join(directory, files.appendDirname);
-  if (files.appendOnly && existsSync(appendOnly)) accessSync(appendOnly, constants.W_OK);
+  if (files.appendOnly && isPresent(appendOnly)) accessSync(appendOnly, constants.W_OK);
   // Keep syncing each write after a group member or `kvnode serve`, which record no run ID.
   if (decision.action === "keep" && earlier.contents.run === undefined) {
     earlier.contents = { ...earlier.contents, syncsEachWrite: true };
@@ -146,7 +148,7 @@ export async function completeKeep({ survey, ledger }: Start, logger: Logger): P
   // The node keeps writes that the save lacks. After a crash, that is correct. But the files look
   // the same if the operator has restored this save on purpose, so keep a copy of the save, and log
   // how to load it.
-  const copy = await keepLastSave(files, save).catch(() => undefined);
+  const copy = await keepLastSave(files, save);
   logger.warn("redis.writes_kept", { reason: howToChooseSave(survey, save, copy) });
 }
 
@@ -160,12 +162,12 @@ export async function watchAppendOnly({ survey, ledger }: Start): Promise<boolea
   if (marking === undefined || aof === undefined || !ledger.owns(aof)) {
     return !survey.files.appendOnly;
   }
-  const place = await placeIn(aof).catch(() => undefined);
+  const place = await placeIn(aof).catch(tolerate([...UNREADABLE, ...DENIED]));
   if (place === undefined || place.end !== aof.tail?.end) return false;
   marking.watch(place, !ledger.covers("aof"));
   // Write the marker now if the files are outdated. If that fails, the next commit tries again and
   // reports the reason.
-  attempt(() => marking.markStale());
+  despiteFailingDisk(() => marking.markStale());
   await marking.reserve().catch(ignoreFullDisk);
   return true;
 }
@@ -205,15 +207,15 @@ function newRun({ files, facts }: Survey, own: readonly Found[], complete: reado
 export async function recover({ directory }: FileSettings, logger: Logger): Promise<void> {
   const data = join(directory, DATA_FOLDER);
   const replaced = join(directory, REPLACED_FOLDER);
-  if (existsSync(join(data, MARKS.loading))) {
+  if (isPresent(join(data, MARKS.loading))) {
     for (const name of namesIn(data))
       if (name !== MARKS.loading) await disk.remove(join(data, name));
     await disk.sync(data);
     await disk.remove(join(data, MARKS.loading));
     await disk.sync(data);
   }
-  if (!existsSync(replaced)) return;
-  const isLoaded = existsSync(join(data, DATABASE_FILE));
+  if (!isPresent(replaced)) return;
+  const isLoaded = isPresent(join(data, DATABASE_FILE));
   let to = isLoaded ? stamped(`${data}-`) : data;
   if (isLoaded && new Ledger(data).contents.isReload) {
     to = join(directory, PREVIOUS_FOLDER);

@@ -1,8 +1,8 @@
 /** Gathers the facts on disk from which a start decides what to load; see ../DESIGN.md. */
-import { existsSync } from "node:fs";
+
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
-import { attempt } from "#base/attempt.ts";
+import { isPresent, tolerate, tolerating, UNREADABLE } from "#base/files/tolerate.ts";
 import { DATA_FOLDER, DATABASE_FILE } from "#base/process/data-names.ts";
 import type { StorageError } from "#core/contracts/interfaces/storage.ts";
 import { logPathsOf } from "#core/storage/database/data-directory.ts";
@@ -48,21 +48,21 @@ export async function takeSurvey(files: FileSettings, ledger: Ledger, failure?: 
   const parts = { files, data, ledger, found, keepPath };
   const outdated = whyOlderThanSave(parts, ledger.contents.sequence ?? 0);
   const damage = failure?.damage ?? (outdated === undefined ? undefined : "mismatch");
-  const nosave = existsSync(join(data, MARKS.nosave)) ? "nosave" : undefined;
+  const nosave = isPresent(join(data, MARKS.nosave)) ? "nosave" : undefined;
   const factsOf = (format: Format) => ({
     state: stateOf(format, parts),
     covers: ledger.covers(format) || (ledger.isUnused && !ledger.owns(found[format])),
   });
   const facts: Facts = {
     persistence: persists(files) ? formatOf(files) : "none",
-    data: existsSync(database) ? (damage ?? "intact") : "none",
-    choice: existsSync(keepPath) ? "keep" : nosave,
+    data: isPresent(database) ? (damage ?? "intact") : "none",
+    choice: isPresent(keepPath) ? "keep" : nosave,
     rdb: factsOf("rdb"),
     aof: factsOf("aof"),
     isMarked: aof?.tail?.isMarked ?? false,
     isRdbLatest: rdb?.label !== undefined && !isEarlier(rdb.label, aof?.label),
   };
-  const wasRunning = [`${database}-wal`, ...logPathsOf(database)].some(existsSync);
+  const wasRunning = [`${database}-wal`, ...logPathsOf(database)].some(isPresent);
   return { ...parts, wasRunning, problem: failure?.problem ?? outdated, facts } satisfies Survey;
 }
 
@@ -98,11 +98,12 @@ export function whyOlderThanSave({ files, data, ledger, found }: Parts, sequence
 }
 
 /**
- * Finds the files of both formats. Files that Redis would not read must not fail or slow a start.
+ * Finds the files of both formats. Those that Redis would not read may be unreadable, and must not
+ * slow a start.
  */
 async function findBoth(files: FileSettings, ledger: Ledger): Promise<Survey["found"]> {
   const required = (format: Format) => find(files, format, ledger.contents.own);
-  const optional = (format: Format) => required(format).catch(() => undefined);
+  const optional = (format: Format) => required(format).catch(tolerate(UNREADABLE));
   if (!files.appendOnly) {
     const aof = ledger.records("aof") ? await optional("aof") : undefined;
     return { rdb: await required("rdb"), aof };
@@ -114,7 +115,8 @@ async function findBoth(files: FileSettings, ledger: Ledger): Promise<Survey["fo
 function stateOf(format: Format, { files, ledger, found }: Parts): FileState {
   const { run, wasMember, ignoresAof = true } = ledger.contents;
   if (ledger.owns(found[format])) return "own";
-  if (attempt(() => locate(files, format)) === undefined) {
+  // Files that can't be reached were not removed, which would be a reason to replace the data.
+  if (tolerating(UNREADABLE, () => locate(files, format) === undefined)) {
     // Only a single node that has recorded its run treats a removal as a choice.
     return ledger.records(format) && run !== undefined && !wasMember ? "removed" : "absent";
   }

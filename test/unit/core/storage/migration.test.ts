@@ -43,7 +43,8 @@ describe.if(hasLog()).each(Object.entries(OLD))("%s", (_name, old) => {
   test("is converted once, and the log says so", () => {
     const directory = built(newDirectory(), old);
     const events: string[] = [];
-    const options = { ...old.options, logger: { info: (event: string) => events.push(event) } };
+    const note = (event: string) => events.push(event);
+    const options = { ...old.options, logger: { info: note, warn: note } };
     for (let run = 0; run < 2; run++) start(directory, options);
     expect(events).toEqual(["storage.migrating", "storage.migrated"]);
     expectWhole(directory, old);
