@@ -20,8 +20,8 @@ import {
 } from "node:fs";
 import { type FileHandle, open, stat } from "node:fs/promises";
 import { openFile } from "../net/open-files.ts";
+import { type Codes, hasCode, tolerating, UNSUPPORTED } from "../tolerate.ts";
 import { madeProgress, STEP_BYTES } from "../work/progress.ts";
-import { type Codes, hasCode, tolerating, UNSUPPORTED } from "./tolerate.ts";
 
 /** Whether this system needs an extra call to flush the drive's cache, because fsync does not. */
 export const FLUSHES_DRIVE = process.platform === "darwin";

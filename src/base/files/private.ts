@@ -4,7 +4,7 @@
  */
 
 import { chmodSync, statSync, writeFileSync } from "node:fs";
-import { DENIED, NO_ROOM, tolerating, UNREADABLE, UNSUPPORTED } from "./tolerate.ts";
+import { DENIED, NO_ROOM, tolerating, UNREADABLE, UNSUPPORTED } from "../tolerate.ts";
 
 const OTHERS = 0o007;
 /** Marks a directory that all users share, such as /tmp. */

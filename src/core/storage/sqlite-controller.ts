@@ -3,8 +3,8 @@
 import type { Database } from "bun:sqlite";
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
-import { isPresent } from "#base/files/tolerate.ts";
 import { DATABASE_FILE } from "#base/process/data-names.ts";
+import { isPresent } from "#base/tolerate.ts";
 import type {
   ControllerStore,
   RecordChange,

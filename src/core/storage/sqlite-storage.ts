@@ -6,8 +6,8 @@
 
 import { dirname } from "node:path";
 import { FLUSHES_DRIVE } from "#base/files/drive.ts";
-import { tolerating, UNREADABLE } from "#base/files/tolerate.ts";
 import type { Logger } from "#base/logging/log.ts";
+import { tolerating, UNREADABLE } from "#base/tolerate.ts";
 import type { DiskSpace } from "../contracts/interfaces/disk-space.ts";
 import {
   type Compacting,

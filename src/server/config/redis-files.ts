@@ -1,10 +1,10 @@
 /** Finds the data that Redis has left in a directory. An ordinary node does not load it. */
 
-import { statSync } from "node:fs";
 import { resolve } from "node:path";
 import { attempt } from "#base/attempt.ts";
 import { kvnode, named } from "#base/text/terms.ts";
 import { shellWord } from "#base/text/words.ts";
+import { isPresent } from "#base/tolerate.ts";
 import type { GroupNodeSettings } from "./settings.ts";
 
 /** The append-only files come first, because they are more recent than a snapshot. */
@@ -58,5 +58,5 @@ function pathsIn(directory: string): string[] {
 
 /** Undefined if the disk gives no answer. */
 function isVisible(path: string): boolean | undefined {
-  return attempt(() => statSync(path, { throwIfNoEntry: false }) !== undefined);
+  return attempt(() => isPresent(path));
 }

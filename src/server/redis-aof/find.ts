@@ -2,7 +2,7 @@
 
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
-import { isPresent } from "#base/files/tolerate.ts";
+import { isPresent } from "#base/tolerate.ts";
 import { RedisFileError } from "../redis-files/records.ts";
 import { type ManifestEntry, parseManifest } from "./manifest.ts";
 

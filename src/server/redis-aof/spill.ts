@@ -7,7 +7,7 @@ import { Database, SQLiteError } from "bun:sqlite";
 import { randomUUID } from "node:crypto";
 import { closeSync, openSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { removeIfPresent } from "#base/files/tolerate.ts";
+import { removeIfPresent } from "#base/tolerate.ts";
 import { databaseOf } from "#core/entries/keys/databases.ts";
 import { KeyFilter } from "./key-filter.ts";
 

@@ -4,9 +4,9 @@ import { dlopen } from "bun:ffi";
 import { spawn } from "node:child_process";
 import { appendFileSync, writeFileSync } from "node:fs";
 import { basename } from "node:path";
-import { removeIfPresent } from "#base/files/tolerate.ts";
 import type { Logger } from "#base/logging/log.ts";
 import { CommandEnd, CommandError, EXIT, UsageError } from "#base/process/exit-code.ts";
+import { removeIfPresent } from "#base/tolerate.ts";
 import { despiteFailingDisk, throwIfBug } from "#core/storage/disk/disk-error.ts";
 import { isDiskFull } from "./files/disk.ts";
 

@@ -4,7 +4,7 @@
  */
 
 import { join } from "node:path";
-import { isPresent } from "#base/files/tolerate.ts";
+import { isPresent } from "#base/tolerate.ts";
 import { despiteFailingDisk } from "#core/storage/disk/disk-error.ts";
 import { type Environment, SettingError } from "../config/setting.ts";
 import type { RedisConfig } from "./config/read.ts";

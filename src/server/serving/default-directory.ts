@@ -3,11 +3,11 @@
  */
 
 import { join } from "node:path";
-import { DENIED, hasCode, isPresent } from "#base/files/tolerate.ts";
 import { DATABASE_FILE, IN_MEMORY } from "#base/process/data-names.ts";
 import { UsageError } from "#base/process/exit-code.ts";
 import { kvnode, named } from "#base/text/terms.ts";
 import { count } from "#base/text/words.ts";
+import { DENIED, hasCode, isPresent } from "#base/tolerate.ts";
 import { StorageError } from "#core/contracts/interfaces/storage.ts";
 import { hasOnlyBeenAlone } from "#core/replication/node/lone-data.ts";
 import type { Node } from "#core/replication/node/node.ts";

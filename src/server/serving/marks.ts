@@ -7,7 +7,7 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { syncDirectory } from "#base/files/drive.ts";
-import { isPresent } from "#base/files/tolerate.ts";
+import { isPresent } from "#base/tolerate.ts";
 import { withAdvice } from "#core/storage/disk/refused-access.ts";
 
 export const MARKS = {

@@ -4,9 +4,9 @@
  */
 
 import { join } from "node:path";
-import { isPresent } from "#base/files/tolerate.ts";
 import type { Logger } from "#base/logging/log.ts";
 import { DATABASE_FILE } from "#base/process/data-names.ts";
+import { isPresent } from "#base/tolerate.ts";
 import { StorageError } from "#core/contracts/interfaces/storage.ts";
 import type { Replica } from "#core/entries/replica.ts";
 import { imagePathOf } from "#core/storage/database/data-directory.ts";

@@ -18,6 +18,8 @@ import {
 import { dirname, join } from "node:path";
 import { syncDirectory } from "#base/files/drive.ts";
 import { createPrivate, makePrivate } from "#base/files/private.ts";
+import { DATABASE_FILE } from "#base/process/data-names.ts";
+import { named } from "#base/text/terms.ts";
 import {
   isPresent,
   MISSING,
@@ -26,9 +28,7 @@ import {
   statIfPresent,
   tolerating,
   UNREADABLE,
-} from "#base/files/tolerate.ts";
-import { DATABASE_FILE } from "#base/process/data-names.ts";
-import { named } from "#base/text/terms.ts";
+} from "#base/tolerate.ts";
 import { StorageError } from "../../contracts/interfaces/storage.ts";
 import { type DirectoryLock, lockDirectory } from "../disk/directory-lock.ts";
 import { damageError, despiteFailingDisk, toOpeningError } from "../disk/disk-error.ts";

@@ -8,7 +8,7 @@
 
 import { closeSync, openSync, readSync, truncateSync } from "node:fs";
 import { own, syncFile, syncPath } from "#base/files/drive.ts";
-import { isPresent, removeIfPresent, statIfPresent } from "#base/files/tolerate.ts";
+import { isPresent, removeIfPresent, statIfPresent } from "#base/tolerate.ts";
 import type { ReadPart } from "../disk/files-in-use.ts";
 
 export const HEADER_BYTES = 32;

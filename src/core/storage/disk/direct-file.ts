@@ -8,8 +8,8 @@ import { ptr } from "bun:ffi";
 import { closeSync, constants, ftruncateSync, writeSync } from "node:fs";
 import { own, syncData } from "#base/files/drive.ts";
 import { PRIVATE_FILE } from "#base/files/private.ts";
-import { hasCode } from "#base/files/tolerate.ts";
 import { openFile } from "#base/net/open-files.ts";
+import { hasCode } from "#base/tolerate.ts";
 
 /** O_DIRECT requires file offsets, lengths and memory addresses to be multiples of this. */
 export const BLOCK_BYTES = 512;

@@ -7,8 +7,8 @@
 import { Database, SQLiteError } from "bun:sqlite";
 import { randomUUID } from "node:crypto";
 import { dirname, join } from "node:path";
-import { removeIfPresent } from "#base/files/tolerate.ts";
 import { adviceOnUpdates, named } from "#base/text/terms.ts";
+import { removeIfPresent } from "#base/tolerate.ts";
 import { StorageError } from "../../contracts/interfaces/storage.ts";
 import { despiteFailingDisk, primaryCodeOf, throwIfBug, toOpeningError } from "./disk-error.ts";
 

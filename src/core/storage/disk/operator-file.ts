@@ -4,7 +4,7 @@ import { closeSync, mkdtempSync, openSync, readdirSync, renameSync } from "node:
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { own, syncDirectory, syncFile } from "#base/files/drive.ts";
-import { removeIfPossible, removeIfPresent } from "#base/files/tolerate.ts";
+import { removeIfPossible, removeIfPresent } from "#base/tolerate.ts";
 import type { CreateFile, OperatorFile } from "../../contracts/interfaces/storage.ts";
 import { despiteFailingDisk } from "./disk-error.ts";
 import { withAdvice } from "./refused-access.ts";

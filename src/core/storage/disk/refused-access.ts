@@ -2,8 +2,8 @@
 
 import { accessSync, constants, readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { tolerating, UNREADABLE } from "#base/files/tolerate.ts";
 import { named } from "#base/text/terms.ts";
+import { tolerating, UNREADABLE } from "#base/tolerate.ts";
 import { StorageError } from "../../contracts/interfaces/storage.ts";
 
 const elsewhere = () => `or choose another ${named("DATA_DIR")}`;

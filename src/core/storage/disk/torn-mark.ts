@@ -8,7 +8,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { syncDirectory } from "#base/files/drive.ts";
 import { PRIVATE_FILE } from "#base/files/private.ts";
-import { isPresent, removeIfPossible } from "#base/files/tolerate.ts";
+import { isPresent, removeIfPossible } from "#base/tolerate.ts";
 import type { StorageError } from "../../contracts/interfaces/storage.ts";
 import { damageError, RECOVERY_ADVICE } from "./disk-error.ts";
 import { withAdvice } from "./refused-access.ts";

@@ -2,8 +2,8 @@
 
 import { statfsSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { type Codes, tolerating, UNREADABLE, UNSUPPORTED } from "#base/files/tolerate.ts";
 import { DATABASE_FILE } from "#base/process/data-names.ts";
+import { type Codes, tolerating, UNREADABLE, UNSUPPORTED } from "#base/tolerate.ts";
 import { reserveFor, trustedFreeBytes } from "../../contracts/interfaces/disk-space.ts";
 
 /** The space that the commit log and the WAL of a busy node take when the disk has plenty. */

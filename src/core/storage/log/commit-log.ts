@@ -6,8 +6,8 @@
 
 import { dirname } from "node:path";
 import { syncDirectory } from "#base/files/drive.ts";
-import { removeIfPresent } from "#base/files/tolerate.ts";
 import { invariant } from "#base/invariant.ts";
+import { removeIfPresent } from "#base/tolerate.ts";
 import { logPathsOf } from "../database/data-directory.ts";
 import { CachedFile } from "../disk/cached-file.ts";
 import type { Deferral } from "../disk/deferral.ts";

@@ -12,9 +12,9 @@
  * yet checkpointed. So an append's checkpoint work is always bounded by the append's own size.
  */
 
-import { NO_ROOM, tolerating } from "#base/files/tolerate.ts";
 import { invariant } from "#base/invariant.ts";
 import { runAtOnce } from "#base/scheduling/time-slice.ts";
+import { NO_ROOM, tolerating } from "#base/tolerate.ts";
 import type { DiskUse } from "../../contracts/interfaces/disk-space.ts";
 import type { Tables } from "../database/tables.ts";
 import type { Deferral } from "../disk/deferral.ts";

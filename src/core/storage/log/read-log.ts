@@ -5,7 +5,7 @@
 
 import { readFileSync, statSync } from "node:fs";
 import { dirname } from "node:path";
-import { isPresent } from "#base/files/tolerate.ts";
+import { isPresent } from "#base/tolerate.ts";
 import { logPathsOf, readPart } from "../database/data-directory.ts";
 import { CachedFile } from "../disk/cached-file.ts";
 import { BLOCK_BYTES } from "../disk/direct-file.ts";

@@ -7,8 +7,8 @@
 import { closeSync, openSync, readSync } from "node:fs";
 import { dirname } from "node:path";
 import { modeLike } from "#base/files/private.ts";
-import { isPresent } from "#base/files/tolerate.ts";
 import { named } from "#base/text/terms.ts";
+import { isPresent } from "#base/tolerate.ts";
 import { Replica } from "../../entries/replica.ts";
 import { imagePathOf, logPathsOf, removeImage } from "../database/data-directory.ts";
 import { walBytes } from "../database/wal.ts";

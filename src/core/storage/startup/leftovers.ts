@@ -4,7 +4,7 @@
  */
 
 import { dirname } from "node:path";
-import { isPresent, removeIfPossible, tolerating, UNREADABLE } from "#base/files/tolerate.ts";
+import { isPresent, removeIfPossible, tolerating, UNREADABLE } from "#base/tolerate.ts";
 import { FILES_GROUP } from "../../contracts/interfaces/storage.ts";
 import { imagePathOf, snapshotsIn, unfinishedPathOf } from "../database/data-directory.ts";
 import { openDatabase } from "../database/database.ts";

@@ -10,7 +10,7 @@ import { dirname } from "node:path";
 import { pathToFileURL } from "node:url";
 import { attempt } from "#base/attempt.ts";
 import { FLUSHES_DRIVE, syncDirectory } from "#base/files/drive.ts";
-import { isPresent } from "#base/files/tolerate.ts";
+import { isPresent } from "#base/tolerate.ts";
 import { QUORUM_KEY, quorumOf } from "../../entries/group/quorum-entry.ts";
 import { logPathsOf, readPart } from "../database/data-directory.ts";
 import type { DirectoryOptions } from "../database/database.ts";

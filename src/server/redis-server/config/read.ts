@@ -2,7 +2,7 @@
 
 import { globSync, readFileSync, realpathSync, statSync } from "node:fs";
 import { resolve } from "node:path";
-import { isPresent } from "#base/files/tolerate.ts";
+import { isPresent } from "#base/tolerate.ts";
 import { despiteFailingDisk } from "#core/storage/disk/disk-error.ts";
 import { NotAllowed, SettingError } from "../../config/setting.ts";
 import { ALIASES, HARMLESS, HONORED, UNSAFE } from "./directives.ts";

@@ -6,7 +6,7 @@ import { resolve } from "node:path";
 import { createSecureContext } from "node:tls";
 import { attempt, succeeds } from "#base/attempt.ts";
 import type { TlsPolicy } from "#base/endpoints/tls-policy.ts";
-import { tolerating, UNREADABLE } from "#base/files/tolerate.ts";
+import { tolerating, UNREADABLE } from "#base/tolerate.ts";
 import { SettingError } from "../../config/setting.ts";
 import type { Parsed } from "../../config/values.ts";
 import { type RedisConfig, reading } from "./read.ts";

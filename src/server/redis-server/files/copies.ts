@@ -2,10 +2,10 @@
 
 import { dirname, join, relative } from "node:path";
 import { makePrivate } from "#base/files/private.ts";
-import { hasCode, tolerate, UNREADABLE, UNREMOVABLE, UNSUPPORTED } from "#base/files/tolerate.ts";
 import type { Logger } from "#base/logging/log.ts";
 import { CommandError, EXIT } from "#base/process/exit-code.ts";
 import { roundBytes } from "#base/text/bytes.ts";
+import { hasCode, tolerate, UNREADABLE, UNREMOVABLE, UNSUPPORTED } from "#base/tolerate.ts";
 import { throwIfBug } from "#core/storage/disk/disk-error.ts";
 import type { FileSettings } from "../file-settings.ts";
 import { disk, isDiskFull, namesIn, stamped } from "./disk.ts";

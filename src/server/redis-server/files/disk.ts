@@ -6,7 +6,7 @@
 import { constants, readdirSync, writeFileSync } from "node:fs";
 import { copyFile, mkdir, open, rename, rm, truncate, writeFile } from "node:fs/promises";
 import { own, syncData, syncInBackground } from "#base/files/drive.ts";
-import { hasCode, MISSING, NO_ROOM, statIfPresent, tolerate } from "#base/files/tolerate.ts";
+import { hasCode, MISSING, NO_ROOM, statIfPresent, tolerate } from "#base/tolerate.ts";
 
 export const disk = {
   create: (path: string) => open(path, "w"),

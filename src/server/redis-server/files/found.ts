@@ -3,7 +3,7 @@
 import { open } from "node:fs/promises";
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
-import { isPresent, statIfPresent } from "#base/files/tolerate.ts";
+import { isPresent, statIfPresent } from "#base/tolerate.ts";
 import { findAppendOnly } from "../../redis-aof/find.ts";
 import { dataEndOf, hasOnlyMarkerAfter, markerAt } from "../../redis-aof/marker.ts";
 import { RedisFileError } from "../../redis-files/records.ts";

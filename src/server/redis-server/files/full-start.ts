@@ -2,12 +2,12 @@
 
 import { statfsSync } from "node:fs";
 import { join } from "node:path";
-import { tolerating, UNREADABLE } from "#base/files/tolerate.ts";
 import { SocketFileError } from "#base/net/unix-socket.ts";
 import { DATA_FOLDER, DATABASE_FILE } from "#base/process/data-names.ts";
 import { CommandError, EXIT } from "#base/process/exit-code.ts";
 import { roundBytes } from "#base/text/bytes.ts";
 import { size } from "#base/text/words.ts";
+import { tolerating, UNREADABLE } from "#base/tolerate.ts";
 import { ROW_SPACE, reserveFor } from "#core/contracts/interfaces/disk-space.ts";
 import { logPathsOf } from "#core/storage/database/data-directory.ts";
 import { walOf } from "#core/storage/database/wal.ts";

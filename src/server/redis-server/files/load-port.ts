@@ -2,8 +2,8 @@
 
 import { statSync } from "node:fs";
 import { join } from "node:path";
-import { tolerating, UNREADABLE } from "#base/files/tolerate.ts";
 import type { Logger } from "#base/logging/log.ts";
+import { tolerating, UNREADABLE } from "#base/tolerate.ts";
 import { despiteFailingDisk } from "#core/storage/disk/disk-error.ts";
 import { addCommands } from "../../redis/commands/table/table.ts";
 import { atNode, inGroup } from "../../redis/commands/toolkit/shapes.ts";

@@ -3,11 +3,11 @@
 import { closeSync, openSync } from "node:fs";
 import { join } from "node:path";
 import { KvError } from "#base/errors.ts";
-import { hasCode, isPresent, UNREADABLE } from "#base/files/tolerate.ts";
 import type { Logger } from "#base/logging/log.ts";
 import { DATA_FOLDER } from "#base/process/data-names.ts";
 import { UsageError } from "#base/process/exit-code.ts";
 import { runInSlices } from "#base/scheduling/time-slice.ts";
+import { hasCode, isPresent, UNREADABLE } from "#base/tolerate.ts";
 import type { Proposer } from "#core/contracts/interfaces/proposer.ts";
 import { ReplyError } from "../../redis/resp/reply.ts";
 import { findAppendOnly } from "../../redis-aof/find.ts";

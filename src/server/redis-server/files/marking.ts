@@ -6,9 +6,9 @@
 import { accessSync, closeSync, constants } from "node:fs";
 import { open } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { MISSING, removeIfPresent, statIfPresent, tolerating } from "#base/files/tolerate.ts";
 import { openFile } from "#base/net/open-files.ts";
 import { runInSlices, UNSTOPPABLE } from "#base/scheduling/time-slice.ts";
+import { MISSING, removeIfPresent, statIfPresent, tolerating } from "#base/tolerate.ts";
 import { withAdvice } from "#core/storage/disk/refused-access.ts";
 import { scanCommands } from "../../redis-aof/commands.ts";
 import { hasOnlyMarkerAfter, markerAt } from "../../redis-aof/marker.ts";

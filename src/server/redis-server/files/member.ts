@@ -1,18 +1,11 @@
 /** A member of a group neither loads nor updates Redis's files, but it must not hide their data. */
 
 import { join } from "node:path";
-import {
-  DENIED,
-  isPresent,
-  NO_ROOM,
-  tolerate,
-  tolerating,
-  UNREADABLE,
-} from "#base/files/tolerate.ts";
 import { DATA_FOLDER } from "#base/process/data-names.ts";
 import { UsageError } from "#base/process/exit-code.ts";
 import { kvnode, named } from "#base/text/terms.ts";
 import { shellWord } from "#base/text/words.ts";
+import { DENIED, isPresent, NO_ROOM, tolerate, tolerating, UNREADABLE } from "#base/tolerate.ts";
 import type { GroupChange } from "#core/contracts/interfaces/storage.ts";
 import { withAdvice } from "#core/storage/disk/refused-access.ts";
 import { whyNoGroup } from "../../config/redis-files.ts";

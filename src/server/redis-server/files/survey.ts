@@ -2,8 +2,8 @@
 
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
-import { isPresent, tolerate, tolerating, UNREADABLE } from "#base/files/tolerate.ts";
 import { DATA_FOLDER, DATABASE_FILE } from "#base/process/data-names.ts";
+import { isPresent, tolerate, tolerating, UNREADABLE } from "#base/tolerate.ts";
 import type { StorageError } from "#core/contracts/interfaces/storage.ts";
 import { logPathsOf } from "#core/storage/database/data-directory.ts";
 import { MARKS } from "../../serving/marks.ts";
