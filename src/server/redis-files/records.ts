@@ -114,3 +114,11 @@ export class RedisFileError extends Error {
     this.advice = advice;
   }
 }
+
+const SHOWN_KEY_BYTES = 512;
+
+/** Names a key, which is a byte string, in a message. */
+export function describeKey(key: string, db: number): string {
+  const shown = Buffer.from(key, "latin1").toString("utf8", 0, SHOWN_KEY_BYTES);
+  return `the key ${JSON.stringify(shown)} in database ${db}`;
+}

@@ -93,7 +93,11 @@ export function take(elements: Elements, pack: Cursor): string {
 }
 
 export function takeCount(elements: Elements, pack: Cursor): number {
-  const count = Number(take(elements, pack));
+  return toCount(take(elements, pack), pack);
+}
+
+export function toCount(element: string, pack: Cursor): number {
+  const count = Number(element);
   if (!Number.isInteger(count) || count < 0) throw pack.damaged("a packed number is invalid");
   return count;
 }

@@ -2,15 +2,30 @@
 import { type CollectionType, hasIds, hasPositions } from "#base/keyspace/collection-types.ts";
 import type { CollectionMember } from "#core/entries/collections/member-entry.ts";
 import { inParts, memberBytes, PART_MAX, valueBytesOf } from "../parts.ts";
-import type { MembersRecord } from "../records.ts";
+import { describeKey, type MembersRecord, RedisFileError } from "../records.ts";
 import type { RdbInput } from "./input.ts";
 import type { Encoding } from "./read-collections.ts";
 
+type Place = Pick<MembersRecord, "db" | "key" | "expiresAtMs">;
+
 /** Yields a collection in parts, or no record if it is refused or empty (as old Redis allowed). */
-export function* readParts(
+export function* readParts(input: RdbInput, encoding: Encoding, place: Place) {
+  try {
+    yield* partsIn(input, encoding, place);
+  } catch (error) {
+    if (!(error instanceof RedisFileError)) throw error;
+    // Redis loads and saves a pack without looking into it, so saving again would not help.
+    throw new RedisFileError(
+      `${error.problem}, in ${describeKey(place.key, place.db)}`,
+      "use an intact copy, or if Redis loads this one, delete that key there and save again",
+    );
+  }
+}
+
+function* partsIn(
   input: RdbInput,
   [type, read]: Encoding,
-  { db, key, expiresAtMs }: Pick<MembersRecord, "db" | "key" | "expiresAtMs">,
+  { db, key, expiresAtMs }: Place,
 ): Generator<MembersRecord | undefined> {
   const start = input.offset;
   for (const { members, isFirst, isLast, end } of inParts(read(input), memberBytes)) {

@@ -14,7 +14,7 @@ import type { Cursor } from "./cursor.ts";
 import { DELETED, RAW_ID_BYTES, SAME_FIELDS } from "./format.ts";
 import type { RdbInput } from "./input.ts";
 import { Output } from "./output.ts";
-import { listpack, take, takeCount } from "./packs.ts";
+import { listpack, take, takeCount, toCount } from "./packs.ts";
 
 const COUNT_MAX = 2 ** 63;
 
@@ -23,7 +23,6 @@ export function* readStream(
   input: RdbInput,
   form: number,
 ): Generator<CollectionMember, LoadedHistory> {
-  let size = 0;
   let newest = "";
   for (let nodes = input.count(); nodes > 0; nodes--) {
     const base = Buffer.from(input.string(RAW_ID_BYTES), "latin1");
@@ -32,13 +31,11 @@ export function* readStream(
     for (const entry of pack ? readEntries(input, pack, idOf(base)) : []) {
       if (entry.name <= newest) throw input.damaged("a stream's entries are out of order");
       newest = entry.name;
-      size++;
       yield entry;
     }
   }
-  if (input.length() !== size && input.refusal === undefined && !input.isSkimming) {
-    throw input.damaged("a stream has the wrong number of entries");
-  }
+  // Skip the stored length. Early versions of Redis 5 miscounted, and later ones keep the number.
+  input.length();
   let history: LoadedHistory = { lastId: nameOfId(readId(input)) };
   if (form >= 2) {
     // Skip the first entry's ID.
@@ -60,24 +57,26 @@ function* readEntries(input: RdbInput, pack: Cursor, base: StreamId): Generator<
     input.onFields?.(2 * pairs);
     return pairs;
   };
-  const entries = count() + count();
+  // Skip the numbers of live and deleted entries. Redis reads to the end of the pack too.
+  text();
+  text();
   const sharedNames: string[] = [];
   for (let left = pairsToHold(count()); left > 0; left--) sharedNames.push(text());
   // Skip the master entry's terminator. Each entry below also ends with a count, for walking
   // backward.
   count();
-  for (let left = entries; left > 0; left--) {
-    const flags = count();
+  for (const first of elements) {
+    const flags = toCount(first, pack);
     const id = { ms: add(pack, base.ms, text()), sequence: add(pack, base.sequence, text()) };
     const fields: string[] = [];
     const names = flags & SAME_FIELDS ? sharedNames : undefined;
     const pairs = pairsToHold(names?.length ?? count());
     for (let at = 0; at < pairs; at++) fields.push(names?.[at] ?? text(), text());
     count();
+    if (flags & DELETED) continue;
     if (fields.length === 0) throw pack.damaged("a stream's entry has no fields");
-    if (!(flags & DELETED)) yield { name: nameOfId(id), value: joinFields(fields) };
+    yield { name: nameOfId(id), value: joinFields(fields) };
   }
-  if (!elements.next().done) throw pack.damaged("a stream has the wrong number of entries");
 }
 
 /** Adds a delta to one half of a stream ID, modulo 2 ** 64. All three numbers are decimal text. */
@@ -105,13 +104,14 @@ function* readGroup(input: RdbInput, form: number): Generator<CollectionMember> 
     // Skip the consumer's active time. kvnode keeps only the time when it was last seen.
     if (form >= 3) input.time();
     yield { name: RECORDS.consumers(group) + consumer, value: String(seenAtMs) };
-    for (let left = input.count(); left > 0; left--) yield pending.readOwned(consumer);
+    for (let left = input.count(); left > 0; left--) yield* pending.readOwned(consumer);
   }
-  // XNACK leaves pending entries without a consumer. They get the empty name, as in XPENDING.
+  // XNACK leaves pending entries without a consumer, and lists them. Redis also loads unlisted ones.
+  // All get the empty name, as in XPENDING.
   const released = form >= 5 ? input.count() : 0;
-  if (released > 0 && !hasNameless) yield { name: RECORDS.consumers(group), value: "0" };
-  for (let left = released; left > 0; left--) yield pending.readOwned("");
-  if (pending.unowned > 0) throw input.damaged("a pending entry has no consumer");
+  if (pending.unowned > 0 && !hasNameless) yield { name: RECORDS.consumers(group), value: "0" };
+  for (let left = released; left > 0; left--) yield* pending.readOwned("");
+  yield* pending.rest();
 }
 
 /**
@@ -144,19 +144,31 @@ class PendingEntries {
     this.#rows = rows.bytes;
   }
 
-  readOwned(consumer: string): CollectionMember {
+  /** Yields nothing if an earlier consumer has the same entry, which Redis tolerates. */
+  *readOwned(consumer: string): Generator<CollectionMember> {
     const rows = this.#rows;
     const id = this.#input.view(RAW_ID_BYTES);
     const compareAt = (row: number) => id.compare(rows, row, row + RAW_ID_BYTES);
     const at = ROW_BYTES * countWhile(rows.length / ROW_BYTES, (n) => compareAt(n * ROW_BYTES) > 0);
     const isListed = at < rows.length && compareAt(at) === 0;
-    const deliveries = isListed ? rows.readDoubleLE(at + RAW_ID_BYTES + 8) : OWNED;
-    if (deliveries === OWNED) throw this.#input.damaged("a consumer has an unlisted entry");
+    if (!isListed) throw this.#input.damaged("a consumer has an unlisted entry");
+    yield* this.#assign(at, consumer);
+  }
+
+  *rest(): Generator<CollectionMember> {
+    for (let at = 0; this.unowned > 0; at += ROW_BYTES) yield* this.#assign(at, "");
+  }
+
+  *#assign(at: number, consumer: string): Generator<CollectionMember> {
+    const rows = this.#rows;
+    const deliveries = rows.readDoubleLE(at + RAW_ID_BYTES + 8);
+    madeProgress();
+    if (deliveries === OWNED) return;
     rows.writeDoubleLE(OWNED, at + RAW_ID_BYTES + 8);
     this.unowned--;
     const deliveredAtMs = rows.readDoubleLE(at + RAW_ID_BYTES);
     const value = formatDelivery({ consumer, deliveredAtMs, deliveries });
-    return { name: RECORDS.pending(this.#group) + nameOfId(idOf(id)), value };
+    yield { name: RECORDS.pending(this.#group) + nameOfId(idOf(rows.subarray(at))), value };
   }
 }
 

@@ -52,6 +52,9 @@ const TEXT_BYTES = 16 * 1024 * 1024;
  * at the end of its output.
  */
 const MARK_BYTES = 40;
+/** What a block device or a shell's pipeline may add to a file. */
+const PADDING = /^[\0\r\n]+$/;
+const PADDING_STEP_BYTES = 64 * 1024;
 
 /**
  * Yields the file's records. Each key comes either whole, or as one `unsupported` record. Throws
@@ -156,6 +159,15 @@ function readEnd(input: RdbInput, version: number, { isPreamble }: RdbOptions): 
   }
   const { offset, left } = input;
   if (isPreamble || left === 0) return offset;
-  if (left === MARK_BYTES && /^[\da-f]+$/.test(input.text(left))) return offset;
+  const start = input.text(Math.min(left, PADDING_STEP_BYTES));
+  if (left === MARK_BYTES && /^[\da-f]+$/.test(start)) return offset;
+  // Redis ignores whatever follows. Anything but padding may be data, such as appended commands.
+  for (
+    let part = start;
+    PADDING.test(part);
+    part = input.text(Math.min(input.left, PADDING_STEP_BYTES))
+  ) {
+    if (input.left === 0) return offset;
+  }
   throw fileError(`is damaged: its data ends at byte ${offset}, but ${left} more follow`);
 }

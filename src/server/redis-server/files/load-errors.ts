@@ -6,12 +6,11 @@ import { roundBytes } from "#base/text/bytes.ts";
 import { moreProcessMemory, named } from "#base/text/terms.ts";
 import { shellWord } from "#base/text/words.ts";
 import { availableMemory, hostOf } from "../../config/max-memory.ts";
-import { RedisFileError, type UnsupportedRecord } from "../../redis-files/records.ts";
+import { describeKey, RedisFileError, type UnsupportedRecord } from "../../redis-files/records.ts";
 import { limitsFor, type Shortage, type SwitchSizes } from "./load-limits.ts";
 import type { ConsentPaths } from "./survey.ts";
 
 const MIB = 1024 ** 2;
-const SHOWN_KEY_BYTES = 512;
 
 export function isOutOfMemory(error: unknown): boolean {
   return error instanceof KvError && error.code === "out_of_memory";
@@ -68,8 +67,7 @@ export function orDrop({ problem, advice }: RedisFileError, dropPath: string): R
 
 export function unsupported(record: Omit<UnsupportedRecord, "kind">): RedisFileError {
   const { db, key, reason, valueBytes = Number.POSITIVE_INFINITY } = record;
-  const shown = Buffer.from(key ?? "", "latin1").toString("utf8", 0, SHOWN_KEY_BYTES);
-  const what = key === undefined ? "data" : `the key ${JSON.stringify(shown)} in database ${db}`;
+  const what = key === undefined ? "data" : describeKey(key, db);
   // Advise the maximum, because other keys may be larger than this one. A plain number is valid
   // both for the directive and for the variable.
   const advice =

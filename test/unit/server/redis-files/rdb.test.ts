@@ -149,6 +149,61 @@ describe("the reader", () => {
   });
 });
 
+describe("what Redis loads although it is inconsistent", () => {
+  const id = (sequence: number) => hex(`${"00".repeat(7)}01${"00".repeat(7)}0${sequence}`);
+  /** A listpack of numbers below 128. */
+  const packOf = (numbers: number[]) =>
+    short(
+      `${String.fromCharCode(7 + 2 * numbers.length)}\0\0\0${String.fromCharCode(numbers.length)}\0` +
+        `${numbers.map((it) => String.fromCharCode(it, 1)).join("")}\xff`,
+    );
+  const consumer = (name: string) => `${short(name)}${"\0".repeat(8)}\x01${id(1)}`;
+  /** The stream `k`, whose only entry is 1-1, and is pending. */
+  function streamFile({
+    length = 1,
+    live = 1,
+    more = [] as number[],
+    consumers = [consumer("c")],
+  }) {
+    const pack = packOf([live, 0, 1, 7, 0, 2, 0, 0, 8, 4, ...more]);
+    const pending = `\x01${id(1)}${"\0".repeat(8)}\x01`;
+    const owners = String.fromCharCode(consumers.length) + consumers.join("");
+    const rest = `${String.fromCharCode(length)}\x01\x01\x01${short("g")}\x01\x01${pending}${owners}`;
+    return fileOf(`\x0f${short("k")}\x01${short(id(1))}${pack}${rest}`, "REDIS0009");
+  }
+
+  test.each<[string, Parameters<typeof streamFile>[0], string]>([
+    ["a length that is too high", { length: 2 }, "c"],
+    ["a length that is too low", { length: 0 }, "c"],
+    ["a node that counts too many entries", { live: 2 }, "c"],
+    ["a node that counts too few", { live: 0 }, "c"],
+    ["a deleted entry without fields", { more: [1, 0, 1, 0, 4] }, "c"],
+    ["a pending entry without a consumer", { consumers: [] }, ""],
+    ["one with two consumers", { consumers: [consumer("c"), consumer("d")] }, "c"],
+  ])("a stream with %s is read", (_, change, owner) => {
+    const members = contentOf(streamFile(change)).k as string[][];
+    expect(members.filter(([name]) => !/^~[gc]/.test(name ?? ""))).toEqual([
+      ["a1a1", "1:71:8"],
+      ["~p1:ga1a1", `0,1,${owner}`],
+    ]);
+    expect(members).toContainEqual([`~c1:g${owner}`, "0"]);
+  });
+
+  test("padding may follow a file, but no data may follow the padding", () => {
+    const padded = Buffer.concat([fileOf(NEXT_KEY), bytes("\r\n"), Buffer.alloc(100_000)]);
+    expect(contentOf(padded)).toEqual({ next: "v" });
+    expect(scratch.refusalOf(Buffer.concat([padded, bytes("*")]))).toContain("more follow");
+  });
+
+  test.each([
+    ["a field that repeats", fileOf(`\x10${short("k")}${packOf([1, 2, 1, 3])}`)],
+    ["a field without a value", fileOf(`\x10${short("k")}${packOf([1, 2, 3])}`)],
+    ["entries with the same ID", streamFile({ more: [2, 0, 0, 8, 4] })],
+  ])("the refusal of %s names the key", (_, file) => {
+    expect(scratch.refusalOf(file)).toMatch(/the key "k" in database 0;.* delete that key/);
+  });
+});
+
 describe("what kvnode can't hold", () => {
   /** A type's name is nine letters of base64, and then comes the version of its encoding. */
   const moduleId = (name: string) =>
