@@ -33,11 +33,18 @@ import type { Replica } from "../entries/replica.ts";
 import { stillCurrent } from "./bug-effects.ts";
 import { type CommittedFlush, isFlushEntry, toCommittedFlush } from "./flushed-keys.ts";
 import { GroupWatch, type Page, type Scanner, type WatchedFeed } from "./group-watch.ts";
-import { formatToken } from "./token.ts";
+import { type ResumedState, type Standing, standingOf } from "./resuming.ts";
+import { formatToken, type ResumeToken } from "./token.ts";
 import type { UnreadEvents } from "./unread-events.ts";
 import { Watches } from "./watches.ts";
 
-export interface FeedSource {
+/**
+ * How long a node in contact with its leader waits for the later epoch of a watcher's token. After
+ * that, the whole group has evidently been put back.
+ */
+const LATER_EPOCH_WAIT_MS = 5_000;
+
+export interface FeedSource extends Pick<ResumedState, "history" | "isAlone"> {
   /** The state that serves reads. The object changes when the state is replaced. */
   readonly replica: Replica;
   /** The epoch of the leader that the state comes from; 0 if it must not be shown to watchers. */
@@ -48,6 +55,8 @@ export interface FeedSource {
   readonly compactedTo: number;
   /** Changes when the group may have lost committed writes or is replaced by another group. */
   readonly historyId: string;
+  /** Whether every member can read a token that has an epoch. */
+  readonly namesEpochs?: boolean;
   read(entries: Iterable<Entry>): ReadEntry[];
 }
 
@@ -59,6 +68,8 @@ export class Feed implements WatchedFeed {
   readonly #source: FeedSource;
   readonly #scheduler: Scheduler;
   readonly #watches = new Watches();
+  /** The watches whose tokens have a later epoch, and since when they have waited in contact. */
+  readonly #ahead = new Map<GroupWatch, number | undefined>();
   #replica: Replica | undefined;
   #epoch = 0;
   #compactedTo = 0;
@@ -106,6 +117,7 @@ export class Feed implements WatchedFeed {
 
   leave(watch: GroupWatch): void {
     this.#watches.delete(watch);
+    this.#ahead.delete(watch);
     if (this.idle) {
       this.#replica?.record(undefined);
       this.#replica = undefined;
@@ -117,7 +129,25 @@ export class Feed implements WatchedFeed {
   }
 
   token(sequence: number): string {
-    return formatToken({ historyId: this.#source.historyId, sequence });
+    const { historyId, namesEpochs } = this.#source;
+    return formatToken({ historyId, sequence, epoch: namesEpochs ? this.#epoch : undefined });
+  }
+
+  judge(token: ResumeToken, watch: GroupWatch): Standing {
+    const standing = standingOf(token, this.#source);
+    if (standing === "later") this.#ahead.getOrInsert(watch, undefined);
+    else this.#ahead.delete(watch);
+    return standing;
+  }
+
+  /** Called periodically. `isInContact` is whether this replica receives its group's writes. */
+  tick(nowMs: number, isInContact: boolean): void {
+    for (const [watch, sinceMs = nowMs] of this.#ahead) {
+      if (isInContact && nowMs - sinceMs >= LATER_EPOCH_WAIT_MS) {
+        this.#ahead.delete(watch);
+        watch.rejectToken();
+      } else this.#ahead.set(watch, isInContact ? sinceMs : undefined);
+    }
   }
 
   /** Called when something may have been written or committed. */

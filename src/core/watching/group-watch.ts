@@ -20,8 +20,9 @@ import type { ScannedPage, VersionScan } from "../entries/version-scan.ts";
 import { DroppedDeletes } from "./dropped-deletes.ts";
 import { EventWaiter } from "./event-waiter.ts";
 import { FlushedKeys, type FlushSource } from "./flushed-keys.ts";
+import type { Standing } from "./resuming.ts";
 import { ScanScheduler } from "./scan-scheduler.ts";
-import { BEGUN, readToken, shorten } from "./token.ts";
+import { BEGUN, type ResumeToken, readToken, shorten } from "./token.ts";
 import { hasChunks, UnreadEvents } from "./unread-events.ts";
 
 /**
@@ -62,6 +63,8 @@ export interface WatchedFeed extends FlushSource {
   /** The watchers' unread pages. The feed hands them committed entries before they are replaced. */
   readonly unread: Set<UnreadEvents>;
   token(sequence: number): string;
+  /** Call it only once the feed has started. A watch whose token is `later` must wait. */
+  judge(token: ResumeToken, watch: GroupWatch): Standing;
   read(entries: Iterable<Entry>): ReadEntry[];
   committedAt(key: string): Entry | undefined;
   /** Returns undefined if the watcher must wait until it is woken. */
@@ -113,6 +116,8 @@ export class GroupWatch implements Watch {
   #gatheredFrom: number | undefined;
   #gatheredSize = NOTHING;
   #historyId: string;
+  /** The token that the watch resumes from, until the feed has shown that it has that position. */
+  #unjudged: ResumeToken | undefined;
   readonly #waitingMax: Size;
   readonly #exact: boolean;
   /** Whether the watch skips the history, and starts at the feed's position at the first read. */
@@ -149,6 +154,7 @@ export class GroupWatch implements Watch {
     );
     this.#position = isKnown ? asked.sequence : 0;
     this.#whole = isKnown;
+    this.#unjudged = isKnown ? asked : undefined;
     this.flushed = new FlushedKeys(feed, prefix, exact);
     // A resumed watch normally gets a flush's deletes again, because a token from release 0.9 may
     // point past a flush although the client still has the flushed keys. An urgent watch skips
@@ -272,6 +278,13 @@ export class GroupWatch implements Watch {
     if (this.#live && this.flushed.hasUnsentDeletes) this.#leaveLive();
   }
 
+  /** Resets a watch that still waits for the later epoch of its token. */
+  rejectToken(): void {
+    if (this.#unjudged === undefined) return;
+    this.#waiting = [this.#reset()];
+    this.onWake();
+  }
+
   /** Switches back to scanning, because the feed was interrupted. */
   scanAgain(): void {
     this.dropped?.abandon();
@@ -329,6 +342,11 @@ export class GroupWatch implements Watch {
     const feed = this.#feed;
     if (this.#fromNow) {
       return feed.started ? this.#begin() : [];
+    }
+    if (feed.started && this.#unjudged !== undefined) {
+      const standing = feed.judge(this.#unjudged, this);
+      if (standing !== "kept") return standing === "lost" ? [this.#reset()] : [];
+      this.#unjudged = undefined;
     }
     if (feed.started && !this.#knowsDeletes()) {
       return [this.#reset(this.#pages > 0)];
@@ -446,6 +464,7 @@ export class GroupWatch implements Watch {
     this.#leaveBatch();
     this.#position = 0;
     this.#whole = false;
+    this.#unjudged = undefined;
     this.#gather(undefined);
     return { type: "reset", token: this.#feed.token(0) };
   }

@@ -3,15 +3,21 @@
 import { sha256Prefix } from "#base/encoding/hash.ts";
 import { refusal } from "#base/errors.ts";
 import type { GroupRecord } from "../contracts/protocol/group-record.ts";
+import { FRACTION_STEPS } from "../entries/formats/epoch.ts";
 
 export interface ResumeToken {
   /** A prefix of the group's history ID. Sequence numbers are valid only within one history. */
   readonly historyId: string;
   readonly sequence: number;
+  /**
+   * The epoch of the state that the position was read from. A group that is put back from copies
+   * keeps its history ID, but uses its sequence numbers again in other epochs.
+   */
+  readonly epoch?: number | undefined;
 }
 
 const HISTORY_ID_LENGTH = 12;
-const FORM = /^([^.]{1,12})\.(\d{1,16})$/;
+const FORM = /^([^.]{1,12})\.(\d{1,16})(?:\.([\da-f]{1,16}))?$/;
 
 /**
  * The token of a watcher that has received only part of its first page of keys. Resuming with this
@@ -19,15 +25,17 @@ const FORM = /^([^.]{1,12})\.(\d{1,16})$/;
  */
 export const BEGUN = "begun.0";
 
-export function formatToken({ historyId, sequence }: ResumeToken): string {
+export function formatToken({ historyId, sequence, epoch }: ResumeToken): string {
   // A node that has dropped its data to rejoin has no history ID. Give its watchers a valid token
   // anyway, which causes a reset when they resume.
-  return historyId === "" ? BEGUN : `${shorten(historyId)}.${sequence}`;
+  if (historyId === "") return BEGUN;
+  const position = `${shorten(historyId)}.${sequence}`;
+  return epoch && sequence > 0 ? `${position}.${(epoch * FRACTION_STEPS).toString(16)}` : position;
 }
 
 /** Throws `invalid_request` if the string is not a token. */
 export function readToken(text: string): ResumeToken {
-  const [, historyId, digits] = FORM.exec(text) ?? [];
+  const [, historyId, digits, steps] = FORM.exec(text) ?? [];
   if (historyId === undefined || !Number.isSafeInteger(Number(digits))) {
     throw refusal(
       "invalid_request",
@@ -36,7 +44,8 @@ export function readToken(text: string): ResumeToken {
       { field: "after" },
     );
   }
-  return { historyId, sequence: Number(digits) };
+  const epoch = steps === undefined ? undefined : Number.parseInt(steps, 16) / FRACTION_STEPS;
+  return { historyId, sequence: Number(digits), epoch };
 }
 
 /** Returns the history ID as it appears in a token. */

@@ -7,13 +7,16 @@ import { named } from "#base/text/terms.ts";
  *
  *   7  the highest level of release 1.0.0-rc.2
  *   8  a hash with field TTLs stays packed; a quorum entry names the last decision on the quorum;
- *      a leader confirms read barriers and holds a lease; a member that AUTO_JOIN adds is marked
+ *      a leader confirms read barriers and holds a lease; a member that AUTO_JOIN adds is marked;
+ *      watch tokens name their epoch
  */
 export const FEATURE_LEVEL_MIN = 7;
 export const FEATURE_LEVEL_MAX = 8;
 
 /** A node that supports this level confirms its read barriers, and waits out a leader's lease. */
 export const CURRENT_READS_LEVEL = 8;
+/** From this level on, the token of a watch has an epoch, which 1.0.0-rc.2 would refuse. */
+export const TOKEN_EPOCHS_LEVEL = 8;
 
 /** From this level on, the members say which of them AUTO_JOIN has added. */
 export const AUTOMATIC_MEMBERS_LEVEL = 8;

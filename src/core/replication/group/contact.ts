@@ -30,11 +30,13 @@ export class Contact {
     return clock.longWork.silentMs(this.#lostAtMs) >= Math.max(GRACE_MS_MIN, 2 * failoverMs);
   }
 
-  check(): void {
+  /** Returns whether the replica is receiving the group's writes. */
+  check(): boolean {
     const { clock } = this.#state.options;
     this.#lostAtMs = this.#isCurrent()
       ? undefined
       : (this.#lostAtMs ?? clock.longWork.ownClock.nowMs());
+    return this.#lostAtMs === undefined;
   }
 
   #isCurrent(): boolean {

@@ -293,7 +293,7 @@ export class Group implements Participant {
     this.roster.tick();
     this.roles.findings.tick();
     this.roles.tick();
-    this.#contact.check();
+    this.watches.tick(this.#contact.check());
     if (this.roster.removed) {
       this.watches.end();
     } else if (this.cutOff) {

@@ -7,6 +7,7 @@ import {
   startMemoryCluster,
 } from "../../../support/in-process/memory-cluster.ts";
 import { deleteAt } from "../../../support/in-process/writes.ts";
+import { startDurable } from "./durable-group.ts";
 
 const KEYS = ["a", "b", "c", "d"];
 
@@ -76,4 +77,72 @@ describe("a watcher whose connection breaks during the initial snapshot", () => 
     const stored = KEYS.filter((key) => key !== removed);
     expect(heldAfter(events)).toEqual(new Map(stored.map((key) => [key, key === "b" ? "2" : "1"])));
   });
+});
+
+describe.each([1, 3])("a watcher of a group of %d that restarts", (voters) => {
+  async function start() {
+    const world = await startDurable(voters, { failoverMs: 500 });
+    const { group } = world;
+    const resume = (after?: string) =>
+      untilCaughtUp(group, group.leading.service.watch({ prefix: "", after }));
+    const copy = () => group.all.map((member) => world.disk(member).copy());
+    async function restore(disks: ReturnType<typeof copy>): Promise<void> {
+      for (const [at, member] of group.all.entries()) world.mount(member, disks[at] as never);
+      for (const member of group.all) world.restart(member);
+      await group.untilLed();
+    }
+    return { ...world, resume, copy, restore };
+  }
+  const typesOf = (events: WatchEvent[]) => events.map(({ type }) => type).join();
+
+  test("gets only the changes, also if a copy has all that it has seen", async () => {
+    const { resume, put, copy, restore, elect } = await start();
+    const after = (await resume()).at(-1)?.token;
+    const disks = copy();
+    await put("lost", "1");
+    await restore(disks);
+    // A single node forgets its deletes at each restart, which resets a watcher that is behind.
+    await elect(voters - 1);
+    await put("new", "1");
+    const events = await resume(after);
+    expect(typesOf(events)).toBe("catching-up,changes,caught-up");
+    expect(heldAfter(events).get("new")).toBe("1");
+  });
+
+  test.each([0, 1, 3].flatMap((elections) => [0, 5].map((writes) => [elections, writes])))(
+    "is reset if a copy lacks what it saw %d elections later, and has %d other writes",
+    async (elections = 0, writes = 0) => {
+      const { resume, put, copy, restore, elect } = await start();
+      const disks = copy();
+      await elect(elections);
+      await put("lost", "1");
+      const events = await resume();
+      await restore(disks);
+      const keys = Array.from({ length: writes }, (_, at) => `new${at}`);
+      for (const key of keys) await put(key, "1");
+      events.push(...(await resume(events.at(-1)?.token)));
+      expect([...heldAfter(events).keys()].sort()).toEqual([...keys, "price"]);
+    },
+  );
+});
+
+test("a watcher waits at a follower that has missed an election, without a reset", async () => {
+  const { group, put, stop, restart, elect } = await startDurable(3, { failoverMs: 500 });
+  const lagging = group.follower(1);
+  stop(lagging);
+  await elect(1);
+  await put("new", "1");
+  const seen = await untilCaughtUp(
+    group,
+    group.leading.service.watch({ prefix: "", after: "now" }),
+  );
+  const others = group.all.filter((member) => member !== lagging);
+  stop(...others);
+  restart(lagging);
+  const watch = lagging.node.group.watches.watch({ prefix: "", after: seen.at(-1)?.token });
+  expect(watch.take()).toEqual([{ type: "catching-up" }]);
+  await group.clock.advance(10_000);
+  expect(watch.take()).toEqual([]);
+  for (const member of others) restart(member);
+  expect((await untilCaughtUp(group, watch)).map(({ type }) => type)).not.toContain("reset");
 });

@@ -1,0 +1,28 @@
+/**
+ * Decides whether a state still has the writes that a resuming watcher has seen. It may lack them
+ * if it was put back from a copy, or has lost its last writes in a power failure. This file is pure.
+ */
+import type { EndedEpoch } from "../contracts/protocol/group-record.ts";
+import type { ResumeToken } from "./token.ts";
+
+/** `later` means that the token is from a later epoch, which this node may just not know yet. */
+export type Standing = "kept" | "lost" | "later";
+
+export interface ResumedState {
+  readonly epoch: number;
+  readonly history?: readonly EndedEpoch[];
+  readonly committed: number;
+  /** Whether the group has no other member, which could be ahead of this one. */
+  readonly isAlone?: boolean;
+}
+
+export function standingOf({ epoch, sequence }: ResumeToken, state: ResumedState): Standing {
+  const { history = [], committed, isAlone } = state;
+  if (epoch === undefined || epoch === state.epoch) {
+    return isAlone && sequence > committed ? "lost" : "kept";
+  }
+  if (epoch > state.epoch) return isAlone ? "lost" : "later";
+  const since = history.filter((ended) => ended.epoch >= epoch);
+  const isKept = since[0]?.epoch === epoch && since.every(({ last }) => sequence <= last);
+  return isKept ? "kept" : "lost";
+}
