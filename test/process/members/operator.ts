@@ -79,7 +79,7 @@ export async function saveAndEmpty(fleet: Fleet, place: Place, advice: string, e
 
 /** The files of lost writes that the text names. */
 export function savedFilesIn(text: string): string[] {
-  return [...new Set(text.match(/\/\S+\/lost-writes-\d+\.jsonl/g))];
+  return [...new Set(text.match(/\/\S+\/lost-writes-\d+(?:-[\da-f]+)?\.jsonl/g))];
 }
 
 /** Runs a command of the operator's own against this node. Places stand for their addresses. */

@@ -37,6 +37,7 @@ export interface MemoryClusterOptions {
   readonly createStorage?: (nodeId: string) => Storage;
   /** Called when a node saves lost writes. By default it cannot. */
   readonly createFile?: (nodeId: string, name: string) => OperatorFile;
+  readonly savedFiles?: (nodeId: string) => string[];
   /** Used by every node. The default discards all lines. */
   readonly logger?: Logger;
 }
@@ -93,6 +94,7 @@ export class Member {
       random: nextRandom(),
       storage: createStorage(settings.nodeId),
       createFile: createFile && ((name) => createFile(settings.nodeId, name)),
+      savedFiles: () => this.#cluster.savedFiles?.(settings.nodeId) ?? [],
       logger,
     });
     const stopListening = network.listen(settings.address, acceptOf(node));
@@ -126,12 +128,14 @@ export class MemoryCluster extends VirtualWorld {
   readonly followers: readonly Member[];
   readonly createStorage: (nodeId: string) => Storage;
   readonly createFile: MemoryClusterOptions["createFile"];
+  readonly savedFiles: MemoryClusterOptions["savedFiles"];
   readonly logger: Logger;
 
   constructor(options: MemoryClusterOptions) {
     super(30_000, options.seed);
     this.createStorage = options.createStorage ?? createMemoryStorage;
     this.createFile = options.createFile;
+    this.savedFiles = options.savedFiles;
     this.logger = options.logger ?? silentLogger;
     const common = {
       ...PLAIN_SETTINGS,

@@ -4,6 +4,7 @@
  * it has reason to suspect a loss, but can't tell which writes are affected, it saves all its data.
  */
 
+import { sha256Prefix } from "#base/encoding/hash.ts";
 import { kvnodeAtNode } from "#base/text/terms.ts";
 import { count, shellWord } from "#base/text/words.ts";
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
@@ -70,6 +71,14 @@ interface Rescue {
   readonly doubtsUncommitted: boolean;
   done: boolean;
   failure?: string | undefined;
+}
+
+/** What a rescue has to save. */
+interface Contents {
+  /** The end of the file's name, with a hash of the keys and versions of the writes. */
+  readonly ending: string;
+  readonly keys: number;
+  readonly libraries: number;
 }
 
 /** A task that runs in steps, and yields the time in ms to wait before its next step. */
@@ -170,10 +179,11 @@ export class LostWrites {
 
   *#saveOrGiveUp(rescue: Rescue): Steps {
     const { durable, createFile, logger, clock } = this.#state.options;
+    const contents = yield* survey(rescue);
     for (;;) {
       const startedMs = clock.nowMs();
       try {
-        return yield* this.#save(rescue);
+        return yield* this.#save(rescue, contents);
       } catch (error) {
         if (!(error instanceof StorageError)) throw error;
         // Without a disk, retrying would protect nothing, because a restart loses the writes too.
@@ -216,29 +226,21 @@ export class LostWrites {
    * Saves the missing writes to a file and warns the operator. Writes above the commit watermark
    * are saved too, because they may have been acknowledged.
    */
-  *#save(rescue: Rescue): Steps {
-    const { old, fork } = rescue;
-    const saved = new Set<string>();
-    const file = this.#createFile();
-    let total = 0;
-    let libraries = 0;
+  *#save(rescue: Rescue, { ending, keys, libraries }: Contents): Steps {
+    // A node that was killed before it dropped its state has saved the same writes already.
+    const earlier = this.#state.options.savedFiles?.().find((path) => path.endsWith(ending));
+    const path = earlier ?? (yield* this.#write(rescue, ending));
+    const command = kvnodeAtNode("import", shellWord(path));
+    const advice = `They are saved in ${path}; review them, then run: ${command}`;
+    if (rescue.fork === NOTHING_SHARED) this.#state.possibleLoss(allSaved(path));
+    else this.#warn(rescue, describe(keys, libraries), advice);
+  }
+
+  *#write(rescue: Rescue, ending: string): Steps<string> {
+    const file = this.#createFile(ending);
     try {
-      for (const page of pagesOf(rescue, fork.shared, Number.POSITIVE_INFINITY)) {
-        const missing = page.flatMap((entry) => {
-          const lost = toSave(entry, rescue);
-          if (lost === undefined || saved.has(lost.key)) return [];
-          if (hasMetadata(lost.type)) saved.add(lost.key);
-          return [lost];
-        });
-        yield* this.#append(file, missing, old);
-        total += missing.length;
-        libraries += missing.filter(({ key }) => isLibraryKey(key)).length;
-      }
-      const path = file.finish();
-      const command = kvnodeAtNode("import", shellWord(path));
-      const advice = `They are saved in ${path}; review them, then run: ${command}`;
-      if (fork === NOTHING_SHARED) this.#state.possibleLoss(allSaved(path));
-      else this.#warn(rescue, describe(total - libraries, libraries), advice);
+      for (const { missing } of pagesToSave(rescue)) yield* this.#append(file, missing, rescue.old);
+      return file.finish();
     } finally {
       file.close();
     }
@@ -262,11 +264,11 @@ export class LostWrites {
     yield 0;
   }
 
-  #createFile(): OperatorFile {
+  #createFile(ending: string): OperatorFile {
     const { createFile, copy, group, clock } = this.#state.options;
     if (createFile === undefined) throw new StorageError("this node can't write files.");
     const time = Math.floor(clock.timeOfDayMs());
-    return createFile(`lost-writes-${copy > 0 ? `partition-${group}-` : ""}${time}.jsonl`);
+    return createFile(`lost-writes-${copy > 0 ? `partition-${group}-` : ""}${time}${ending}`);
   }
 
   #warn({ old }: Rescue, what: string, advice: string): void {
@@ -274,6 +276,47 @@ export class LostWrites {
       `The group elected a leader without ${what} that this node held in epoch ` +
         `${generationOf(old.epoch)} and that may have been acknowledged. ${advice}`,
     );
+  }
+}
+
+/** Reads without writing, so that a restart needs no room to find that its data is saved. */
+function* survey(rescue: Rescue): Steps<Contents> {
+  // The order of the entries of one batch may differ after a restart, so it must not count.
+  let hash = 0n;
+  let total = 0;
+  let libraries = 0;
+  let isFirst = true;
+  for (const { writes, missing } of pagesToSave(rescue)) {
+    if (!isFirst) yield 0;
+    isFirst = false;
+    for (const { key, epoch, sequence } of writes) {
+      hash ^= BigInt(sha256Prefix(`${epoch} ${sequence} ${key}`));
+    }
+    total += missing.length;
+    libraries += missing.filter(({ key }) => isLibraryKey(key)).length;
+  }
+  return {
+    ending: `-${hash.toString(16).padStart(12, "0")}.jsonl`,
+    keys: total - libraries,
+    libraries,
+  };
+}
+
+/** Yields the lost `writes`, and the entries that restore them. A collection comes only once. */
+function* pagesToSave(rescue: Rescue): Generator<Record<"writes" | "missing", Entry[]>> {
+  const collections = new Set<string>();
+  for (const page of pagesOf(rescue, rescue.fork.shared, Number.POSITIVE_INFINITY)) {
+    const writes: Entry[] = [];
+    const missing: Entry[] = [];
+    for (const entry of page) {
+      const lost = toSave(entry, rescue);
+      if (lost === undefined) continue;
+      writes.push(entry);
+      if (collections.has(lost.key)) continue;
+      if (hasMetadata(lost.type)) collections.add(lost.key);
+      missing.push(lost);
+    }
+    yield { writes, missing };
   }
 }
 

@@ -4,7 +4,7 @@ import { closeSync, mkdtempSync, openSync, readdirSync, renameSync } from "node:
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { own, syncDirectory, syncFile } from "#base/files/drive.ts";
-import { removeIfPossible, removeIfPresent } from "#base/tolerate.ts";
+import { removeIfPossible, removeIfPresent, statIfPresent } from "#base/tolerate.ts";
 import type { CreateFile, OperatorFile } from "../../contracts/interfaces/storage.ts";
 import { despiteFailingDisk } from "./disk-error.ts";
 import { withAdvice } from "./refused-access.ts";
@@ -12,10 +12,14 @@ import { withAdvice } from "./refused-access.ts";
 const SAVED = /^lost-writes-.*\.jsonl$/;
 const UNFINISHED = /^lost-writes-.*\.jsonl\.new$/;
 
-/** Lists the finished files in the data directory. */
+/** Lists the finished files in the data directory, except those that someone has emptied. */
 export function savedFilesIn(dataDirectory: string | undefined): string[] {
   // A node must answer a request for its status on a failing disk too.
-  return despiteFailingDisk(() => pathsIn(dataDirectory, SAVED)) ?? [];
+  return despiteFailingDisk(() => pathsIn(dataDirectory, SAVED).filter(hasData)) ?? [];
+}
+
+function hasData(path: string): boolean {
+  return Boolean(statIfPresent(path)?.size);
 }
 
 function pathsIn(directory: string | undefined, pattern: RegExp): string[] {
@@ -46,6 +50,8 @@ function openDraft(directory: string, name: string): OperatorFile {
   const unfinished = `${path}.new`;
   const handle = openSync(unfinished, "w", 0o600);
   let size = 0;
+  /** A name that is not durable must go too, because a node trusts the files that it finds. */
+  let leftover = unfinished;
   return {
     append: (text) =>
       writing(directory, () => {
@@ -58,14 +64,16 @@ function openDraft(directory: string, name: string): OperatorFile {
     finish: () =>
       writing(directory, () => {
         renameSync(unfinished, path);
+        leftover = path;
         syncDirectory(directory);
+        leftover = unfinished;
         return path;
       }),
     close() {
       // `append` or `finish` has already reported a failing disk.
       despiteFailingDisk(() => {
         closeSync(handle);
-        removeIfPresent(unfinished);
+        removeIfPresent(leftover);
       });
     },
   };

@@ -21,6 +21,7 @@ export async function startDurable(voters: number, settings: Partial<NodeSetting
   const group = await Changing.start(voters, settings, {
     createStorage: (id) => diskOf(id).open(PROCESS),
     createFile: (id, name) => diskOf(id).createFile(name),
+    savedFiles: (id) => [...diskOf(id).files.keys()],
     logger: log.logger,
   });
   const checks = new Map<Member, MembershipCheck>();

@@ -54,6 +54,33 @@ describe("a node that can't tell which of its writes are lost", () => {
     expect([priceAt(member), filesOf(world, member)]).toEqual(["2", [SAVED_PRICE]]);
   });
 
+  test("saves each state once, however often it starts from it", async () => {
+    const world = await startDurable(3);
+    const member = world.group.follower(1);
+    const older = world.disk(member).copy();
+    await world.put("price", "2");
+    await world.group.clock.advance(1_000);
+    const newer = world.disk(member).copy();
+    await world.put("price", "3");
+    await world.elect(EPOCHS_KEPT + 1);
+    const counts: number[] = [];
+    for (const snapshot of [older, older, newer, older]) {
+      await world.group.clock.advance(1_000);
+      const { files } = world.disk(member);
+      world.mount(member, snapshot);
+      const disk = world.disk(member);
+      for (const [name, text] of files) disk.files.set(name, text);
+      // Finding the earlier file needs no room.
+      disk.refusesFiles = snapshot === older && files.size > 0;
+      world.restart(member);
+      await world.untilMembers(3);
+      counts.push(disk.files.size);
+      const named = [...disk.files.keys()].at(snapshot === older ? 0 : 1);
+      expect(member.service.status().possibleLoss?.join()).toContain(`${named}`);
+    }
+    expect(counts).toEqual([1, 1, 2, 2]);
+  });
+
   test("saves all its data if it is older than a forced election", async () => {
     const world = await afterForce({ removes: false });
     world.restart(world.old[0]);
