@@ -56,6 +56,7 @@ const OF_NODES_AND_WORKERS = [
   "redis.failed",
   "storage.other_data",
   "storage.restored",
+  "storage.link_shared",
   "redis.files_ignored",
   "redis.files_unused",
   "redis.files_loaded",

@@ -3,8 +3,10 @@
 import type { Database } from "bun:sqlite";
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
+import { syncDirectory } from "#base/files/drive.ts";
 import { DATABASE_FILE } from "#base/process/data-names.ts";
-import { isPresent } from "#base/tolerate.ts";
+import { runAtOnce } from "#base/scheduling/time-slice.ts";
+import { isPresent, NO_ROOM, tolerating } from "#base/tolerate.ts";
 import type {
   ControllerStore,
   RecordChange,
@@ -13,7 +15,7 @@ import type {
 } from "../contracts/interfaces/controller-store.ts";
 import type { FilesLost } from "../contracts/interfaces/storage.ts";
 import { openDataDirectory } from "./database/data-directory.ts";
-import { type DirectoryOptions, openDatabase } from "./database/database.ts";
+import { closeUnchanged, type DirectoryOptions, openDatabase } from "./database/database.ts";
 import { Reconnecting } from "./database/reconnecting.ts";
 import { Transactions } from "./database/transactions.ts";
 import { walOf } from "./database/wal.ts";
@@ -24,9 +26,12 @@ import {
   toStorageError,
 } from "./disk/disk-error.ts";
 import { FilesInUse } from "./disk/files-in-use.ts";
+import { MilestoneFile } from "./disk/milestone-file.ts";
 import { withAdvice } from "./disk/refused-access.ts";
 import { removeTornMark } from "./disk/torn-mark.ts";
+import { readMilestone, writeMilestone } from "./formats/milestone.ts";
 import { CONTROLLER_SCHEMA, setVersion, versionOf } from "./formats/schema.ts";
+import { unsharing } from "./startup/hard-links.ts";
 import { setStrayFilesAside } from "./startup/stray-files.ts";
 
 const { recoveryAdvice: RECOVERY_ADVICE } = CONTROLLER_SCHEMA;
@@ -34,6 +39,7 @@ const { recoveryAdvice: RECOVERY_ADVICE } = CONTROLLER_SCHEMA;
 interface Connected {
   readonly database: Database;
   readonly transactions: Transactions;
+  readonly milestones: MilestoneFile;
 }
 
 export interface ControllerFile extends ControllerStore {
@@ -48,16 +54,25 @@ export function openControllerStore(options: DirectoryOptions): ControllerFile {
   });
   const filesInUse = new FilesInUse();
   let connection: Reconnecting<Connected>;
+  let hasCommitted = false;
   try {
     setStrayFilesAside(path, { ...options, schema: CONTROLLER_SCHEMA });
+    runAtOnce(unsharing(path, options.logger));
     connection = new Reconnecting((before) => {
       filesInUse.verify();
       const checked = before !== undefined;
       const database = openDatabase(path, { ...options, schema: CONTROLLER_SCHEMA, checked });
       try {
-        return { database, transactions: new Transactions(database, { ...options, filesInUse }) };
+        const milestones =
+          before?.milestones ??
+          new MilestoneFile(options.directory, readMilestone(database), RECOVERY_ADVICE);
+        return {
+          database,
+          milestones,
+          transactions: new Transactions(database, { ...options, filesInUse }),
+        };
       } catch (error) {
-        database.close(true);
+        closeUnchanged(database);
         filesInUse.release(walOf(path));
         throw error;
       }
@@ -75,16 +90,25 @@ export function openControllerStore(options: DirectoryOptions): ControllerFile {
       throw toStorageError(error, path, RECOVERY_ADVICE);
     }
   };
+  function passMilestone({ database, transactions, milestones }: Connected): void {
+    const milestone = milestones.advance();
+    syncDirectory(options.directory);
+    transactions.run(() => writeMilestone(database, milestone), { synced: false });
+  }
   return {
     load: () => guarded(({ database }) => readAll(database)),
     commit: (changes) =>
-      guarded(({ database, transactions }) => {
+      guarded(({ database, transactions, milestones }) => {
+        if (!hasCommitted) tolerating(NO_ROOM, () => milestones.create());
         transactions.run(() => write(database, changes), { synced: true });
+        hasCommitted = true;
       }),
     findLoss: () => filesInUse.check(),
     close() {
       try {
-        filesInUse.check();
+        const isDue = !filesInUse.check() && hasCommitted;
+        const { current } = connection;
+        if (isDue && current) despiteFailingDisk(() => passMilestone(current));
         despiteFailingDisk(() => connection.current?.transactions.endRun());
         connection.close();
       } finally {

@@ -5,9 +5,8 @@
  */
 
 import { dirname } from "node:path";
-import { FLUSHES_DRIVE } from "#base/files/drive.ts";
-import type { Logger } from "#base/logging/log.ts";
-import { tolerating, UNREADABLE } from "#base/tolerate.ts";
+import { FLUSHES_DRIVE, syncDirectory, syncInBackground } from "#base/files/drive.ts";
+import { hasCode, NO_ROOM, tolerating, UNREADABLE } from "#base/tolerate.ts";
 import type { DiskSpace } from "../contracts/interfaces/disk-space.ts";
 import {
   type Compacting,
@@ -33,10 +32,14 @@ import {
   DiskFull,
   despiteFailingDisk,
   isDamage,
+  RECOVERY_ADVICE,
+  throwIfBug,
   toStorageError,
 } from "./disk/disk-error.ts";
 import { FilesInUse } from "./disk/files-in-use.ts";
+import { MilestoneFile } from "./disk/milestone-file.ts";
 import { removeTornMark } from "./disk/torn-mark.ts";
+import type { Milestone } from "./formats/milestone.ts";
 import { recordFromJson } from "./formats/record-json.ts";
 import { spanBytesFor } from "./log/log-sizing.ts";
 import { LoggedCommits } from "./log/logged-commits.ts";
@@ -81,6 +84,11 @@ export interface DiskStorage extends Required<Omit<RowStorage, "files" | "space"
   /** Makes the next commit throw this error of the disk, which the caller can't report. */
   noteFailure(error: unknown): void;
   /**
+   * Makes every earlier snapshot of hard links fail to start, as a clean stop does. The directory
+   * changes before the call returns. If the disk fails, the next commit throws.
+   */
+  passMilestone(): Promise<void>;
+  /**
    * Closes the database, and then calls `whileLocked` before it unlocks the directory, unless files
    * are lost. `isIntact` is true if no damage was found and every step of closing succeeded.
    */
@@ -97,7 +105,6 @@ export interface SqliteOptions extends DirectoryOptions {
    * directory, so the replay checks that the copy is consistent.
    */
   readonly isSingle?: boolean;
-  readonly logger?: Pick<Logger, "info" | "warn">;
   /** Lets tests compact small files. */
   readonly compactionLimits?: CompactionLimits;
 }
@@ -113,6 +120,7 @@ interface NodeTables {
   readonly transactions: Transactions;
   readonly sides: Sides;
   readonly tables: Tables;
+  readonly milestones: MilestoneFile;
 }
 
 export class SqliteStorage implements DiskStorage {
@@ -128,6 +136,8 @@ export class SqliteStorage implements DiskStorage {
   readonly #connection: Reconnecting<NodeTables>;
   readonly #logged: LoggedCommits;
   readonly #compaction: Compaction;
+  /** A milestone whose name is durable, until the database has recorded it. */
+  #dueMilestone: Milestone | undefined;
   #closed = false;
   #hasCommitted = false;
   /** Whether the last commit has found the disk full. */
@@ -202,6 +212,7 @@ export class SqliteStorage implements DiskStorage {
       this.#unreported = undefined;
       if (unreported) throw unreported;
       const connected = this.#writable();
+      if (!this.#hasCommitted) tolerating(NO_ROOM, () => connected.milestones.create());
       for (const { group, adopt, forgotten } of changes) {
         const removed = adopt ? Number.POSITIVE_INFINITY : forgotten?.length;
         if (removed) this.#removed.set(group, removed + (this.#removed.get(group) ?? 0));
@@ -241,6 +252,40 @@ export class SqliteStorage implements DiskStorage {
     return despiteFailingDisk(step, (error) => this.noteFailure(error));
   }
 
+  async passMilestone(): Promise<void> {
+    if (this.#closed || this.findLoss()) return;
+    try {
+      const milestone = this.#connected().milestones.advance();
+      await syncInBackground(dirname(this.#opened.path));
+      this.#dueMilestone = milestone;
+      if (!this.#closed && !this.findLoss()) this.#recordMilestone();
+    } catch (error) {
+      throwIfBug(error);
+      if (!hasCode(error, NO_ROOM)) this.noteFailure(error);
+    }
+  }
+
+  /** Puts the transaction off while it would have to wait for a sync on another thread. */
+  #recordMilestone(): void {
+    const milestone = this.#dueMilestone;
+    const tables = this.#connection.current?.tables;
+    if (!milestone || !tables || this.#logged.failed || tables.transactions.awaitsSync) return;
+    this.#dueMilestone = undefined;
+    // The syncs of two milestones may end in either order.
+    if (milestone.count <= (tables.milestone?.count ?? 0)) return;
+    const record = () =>
+      tables.transaction(() => tables.putMilestone(milestone), { synced: false });
+    tolerating(NO_ROOM, record);
+  }
+
+  #passLastMilestone(): void {
+    const { milestones, transactions } = this.#connected();
+    this.#dueMilestone = tolerating(NO_ROOM, () => milestones.advance());
+    syncDirectory(dirname(this.#opened.path));
+    transactions.settle();
+    this.#recordMilestone();
+  }
+
   /** Whether background work must not run. */
   get #isHalted(): boolean {
     return this.#damage !== undefined || this.#filesInUse.loss !== undefined;
@@ -271,7 +316,10 @@ export class SqliteStorage implements DiskStorage {
     this.#unreported ??= failure;
     // Advance the checkpoint before `onSyncEnded` releases the waiting writers. Otherwise the log's
     // current span would grow with each sync.
-    if (this.#connection.current && !this.#isHalted) this.#quietly(() => this.#logged.afterSync());
+    if (this.#connection.current && !this.#isHalted) {
+      this.#quietly(() => this.#recordMilestone());
+      this.#quietly(() => this.#logged.afterSync());
+    }
     this.#wake();
     this.deferred?.onSyncEnded(toStorageError(failure, this.#opened.path) as Error | undefined);
   }
@@ -409,6 +457,7 @@ export class SqliteStorage implements DiskStorage {
         this.#quietly(() =>
           this.#connection.current ? this.#logged.close() : this.#logged.leave(),
         ),
+        isLost || !this.#hasCommitted || this.#quietly(() => this.#passLastMilestone()),
         this.#quietly(() => this.#connection.current?.transactions.endRun()),
         this.#quietly(() => this.#connection.close()),
       ];
@@ -515,7 +564,9 @@ function connect(
     const sides = new Sides(database, tables, before?.sides);
     if (before) tables.transactions.takeOverFrom(before.transactions);
     else sides.checkEntries();
-    return { sides, tables, transactions: tables.transactions };
+    const milestones =
+      before?.milestones ?? new MilestoneFile(dirname(path), tables.milestone, RECOVERY_ADVICE);
+    return { sides, tables, milestones, transactions: tables.transactions };
   } catch (error) {
     closeUnchanged(database);
     shared.filesInUse.release(walOf(path));

@@ -6,6 +6,7 @@ import { toOpeningError } from "./disk/disk-error.ts";
 import { type MigrationOptions, migrating } from "./migrations/node-file.ts";
 import { type DiskStorage, type SqliteOptions, SqliteStorage } from "./sqlite-storage.ts";
 import { passesCheck } from "./startup/check-thread.ts";
+import { unsharing } from "./startup/hard-links.ts";
 import { removeLeftovers } from "./startup/leftovers.ts";
 import { setStrayFilesAside } from "./startup/stray-files.ts";
 
@@ -21,6 +22,7 @@ export function openSqliteStorage({ directory, nodeId, ...options }: Options): D
   let storage: SqliteStorage | undefined;
   try {
     setStrayFilesAside(path, options);
+    runAtOnce(unsharing(path, options.logger));
     const checked = runAtOnce(migrating(path, options)) || options.checked === true;
     storage = new SqliteStorage({ path, lock, options: { ...options, checked } });
     runAtOnce(storage.replay());
@@ -36,6 +38,8 @@ export function openSqliteStorage({ directory, nodeId, ...options }: Options): D
 export interface Opening {
   /** Aborts the integrity check. */
   readonly signal: AbortSignal;
+  /** Runs the steps that copy a database with another hard link. */
+  unshare(steps: Iterable<unknown>): Promise<void>;
   /** Runs under the lock, before the database is opened. Resolves to true if it used an image. */
   loadImage?(): Promise<boolean>;
   /** Runs the steps of a migration, each of which yields how many bytes it has read. */
@@ -53,6 +57,7 @@ export async function openSqliteStorageInSteps(
   let storage: SqliteStorage | undefined;
   try {
     setStrayFilesAside(path, options);
+    await opening.unshare(unsharing(path, options.logger));
     const hasImage = await opening.loadImage?.();
     const checked = hasImage || (await passesCheck(path, opening.signal));
     await opening.migrate(migrating(path, { ...options, checked }));

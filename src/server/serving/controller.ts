@@ -127,6 +127,7 @@ function openDirectory({ settings, logger, closeLast }: StartParts): ControllerF
     directory: settings.dataDirectory,
     nodeId: settings.nodeId,
     onStrayFiles: logStrayFiles(logger),
+    logger,
   });
   closeLast(store);
   return store;

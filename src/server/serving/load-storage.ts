@@ -58,7 +58,12 @@ export interface LoadOptions {
 
 export interface NodeStorage
   extends Storage,
-    Partial<Pick<DiskStorage, "onCheckpointDue" | "checkpointAhead" | "awaitsSync" | "deferred">> {
+    Partial<
+      Pick<
+        DiskStorage,
+        "onCheckpointDue" | "checkpointAhead" | "awaitsSync" | "deferred" | "passMilestone"
+      >
+    > {
   /**
    * Verifies the database rows that a start from a memory image did not read. Throws StorageError.
    */
@@ -98,16 +103,13 @@ export async function loadStorage(options: LoadOptions): Promise<NodeStorage> {
     onCheckpointDue: (wake) => storage.onCheckpointDue(wake),
     checkpointAhead: () => storage.checkpointAhead(),
     awaitsSync: () => storage.awaitsSync(),
+    passMilestone: () => storage.passMilestone(),
     deferred: storage.deferred,
     verifying: () => image.verifying(storage),
     close: (replicas) =>
       storage.close((isIntact) => {
-        if (replicas === undefined) return;
-        // Save even a small image if it has the keys' usage marks for eviction, which the rows
-        // lack.
-        const hasMarks = replicas.values().some(({ usage, size }) => usage && size > 0);
-        if (storedBytes(directory) < LARGE_BYTES && !hasMarks) return;
-        image.save(isIntact ? replicas : new Map());
+        if (replicas && needsImage(directory, replicas))
+          image.save(isIntact ? replicas : new Map());
       }),
   });
   const { isSingle = false, unixClock, garbage } = options;
@@ -132,10 +134,14 @@ export async function loadStorage(options: LoadOptions): Promise<NodeStorage> {
   logger.info("node.loading", { directory, bytes });
   const onLoaded = progressOf(bytes, options);
   onLoaded(0);
-  report("reading the image");
   const storage = await openSqliteStorageInSteps(opening, {
     signal,
+    unshare(steps) {
+      report("separating the database from its hard links");
+      return run(steps);
+    },
     async loadImage() {
+      report("reading the image");
       await run(image.loading());
       report("checking the database");
       return image.replicas.size > 0;
@@ -161,6 +167,12 @@ export async function loadStorage(options: LoadOptions): Promise<NodeStorage> {
     throw error;
   }
   return { ...served, load: () => groups.splice(0) };
+}
+
+/** Even a small image is needed if it has the keys' usage marks for eviction, which the rows lack. */
+function needsImage(directory: string, replicas: Map<number, Replica>): boolean {
+  const hasMarks = replicas.values().some(({ usage, size }) => usage && size > 0);
+  return hasMarks || storedBytes(directory) >= LARGE_BYTES;
 }
 
 /** Adds the snapshot files to the database, and guards all of them against a removal. */

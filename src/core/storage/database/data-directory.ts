@@ -15,12 +15,13 @@ import {
   renameSync,
   statSync,
 } from "node:fs";
-import { dirname, join } from "node:path";
+import { dirname, join, resolve } from "node:path";
 import { syncDirectory } from "#base/files/drive.ts";
 import { createPrivate, makePrivate } from "#base/files/private.ts";
 import { DATABASE_FILE } from "#base/process/data-names.ts";
 import { named } from "#base/text/terms.ts";
 import {
+  DENIED,
   isPresent,
   MISSING,
   removeIfPossible,
@@ -33,6 +34,7 @@ import { StorageError } from "../../contracts/interfaces/storage.ts";
 import { type DirectoryLock, lockDirectory } from "../disk/directory-lock.ts";
 import { damageError, despiteFailingDisk, toOpeningError } from "../disk/disk-error.ts";
 import { checkAccess, withAdvice } from "../disk/refused-access.ts";
+import { refuseBrokenLink, refuseLinkedDatabase } from "../disk/symbolic-links.ts";
 import { createTables, NODE_SCHEMA, type Schema } from "../formats/schema.ts";
 import { removeWal } from "./wal.ts";
 
@@ -41,7 +43,7 @@ export const SNAPSHOT_PREFIX = "kvnode.snapshot-";
 const SNAPSHOT_NAME = /^kvnode\.snapshot-(image-)?[1-9]\d*$/;
 const OWN_NAME = /^kvnode\.((db(\.new)?|lock)(-wal|-shm|-journal)?|log-[01]|image|torn)$/;
 /** Also matches the files that a node leaves for its operator, and no longer uses. */
-const DATA_NAME = /^(kvnode\.(db|lock|log-|image|torn|snapshot-)|lost-writes-)/;
+const DATA_NAME = /^(kvnode\.(db|lock|log-|image|torn|snapshot-|milestone-)|lost-writes-)/;
 
 export function snapshotsIn(directory: string): string[] {
   const names = tolerating(MISSING, () => readdirSync(directory)) ?? [];
@@ -101,8 +103,9 @@ export function openDataDirectory(
   { schema = NODE_SCHEMA, makeRoom }: { schema?: Schema; makeRoom?: (path: string) => void },
 ): { readonly lock: DirectoryLock; readonly path: string } {
   const run = <T>(what: string, step: () => T) => withAdvice(step, { directory, what });
+  checkLinks(directory);
   run(`The directory ${directory} can't be created`, () => makeDirectory(directory));
-  checkAccess(directory, (name) => OWN_NAME.test(name) || SNAPSHOT_NAME.test(name));
+  checkAccess(directory, isOwn);
   const path = join(directory, DATABASE_FILE);
   const lock = lockDirectory(directory, nodeId, () => makeRoom?.(path));
   try {
@@ -120,6 +123,27 @@ export function openDataDirectory(
     lock.release();
     throw error;
   }
+}
+
+function isOwn(name: string): boolean {
+  return OWN_NAME.test(name) || SNAPSHOT_NAME.test(name);
+}
+
+/**
+ * Throws StorageError for a symbolic link that the node can't use. The directory may be missing,
+ * and `checkAccess` reports one that is closed to this user.
+ */
+export function checkLinks(directory: string): void {
+  const check = () => {
+    for (let path = resolve(directory); path !== dirname(path); path = dirname(path)) {
+      refuseBrokenLink(path);
+    }
+    const names = tolerating(["ENOENT", "ENOTDIR"], () => readdirSync(directory)) ?? [];
+    for (const name of names.filter(isOwn)) refuseBrokenLink(join(directory, name));
+    refuseLinkedDatabase(join(directory, DATABASE_FILE));
+  };
+  const what = `The directory ${directory} can't be read`;
+  withAdvice(() => tolerating(DENIED, check), { directory, what });
 }
 
 function makeDirectory(directory: string): void {

@@ -3,6 +3,7 @@
 import { Database } from "bun:sqlite";
 import { dirname } from "node:path";
 import { FLUSHES_DRIVE, syncDirectory } from "#base/files/drive.ts";
+import type { Logger } from "#base/logging/log.ts";
 import { named, wayBack } from "#base/text/terms.ts";
 import { StorageError } from "../../contracts/interfaces/storage.ts";
 import { damageError, despiteFailingDisk, oneLine, toOpeningError } from "../disk/disk-error.ts";
@@ -24,6 +25,7 @@ export interface DatabaseOptions {
   readonly checked?: boolean;
   /** A version that is accepted although it exceeds the schema's; see ../migrations. */
   readonly unfinishedVersion?: number;
+  readonly logger?: Pick<Logger, "info" | "warn">;
 }
 
 export interface DirectoryOptions extends DatabaseOptions {

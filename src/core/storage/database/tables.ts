@@ -11,6 +11,7 @@ import { crc32 } from "node:zlib";
 import type { Version } from "../../entries/formats/version.ts";
 import { DamagedRow } from "../disk/disk-error.ts";
 import type { LogStart } from "../formats/log-record.ts";
+import { type Milestone, readMilestone, writeMilestone } from "../formats/milestone.ts";
 import { readPragma } from "../formats/schema.ts";
 import { EntryTable } from "./entry-table.ts";
 import { type ConnectionOptions, type TransactionOptions, Transactions } from "./transactions.ts";
@@ -136,6 +137,14 @@ export class Tables {
     } else {
       this.#putLog.run(start.salt, start.span, start.number, logChecksum(start));
     }
+  }
+
+  get milestone(): Milestone | undefined {
+    return readMilestone(this.#database);
+  }
+
+  putMilestone(milestone: Milestone): void {
+    writeMilestone(this.#database, milestone);
   }
 
   get bytes(): number {

@@ -1,7 +1,6 @@
 /** Converts a node's database of an earlier format version to today's, in place; see DESIGN.md. */
 import { statSync } from "node:fs";
 import { dirname } from "node:path";
-import type { Logger } from "#base/logging/log.ts";
 import { roundBytes } from "#base/text/bytes.ts";
 import { ROW_SPACE, reserveFor } from "../../contracts/interfaces/disk-space.ts";
 import { FILES_GROUP } from "../../contracts/interfaces/storage.ts";
@@ -42,7 +41,6 @@ export interface MigrationOptions extends DatabaseOptions {
   readonly isSingle?: boolean;
   /** Set if the node is a single `kvnode redis-server`, whose expiry times are Unix times. */
   readonly unixClock?: OldClock | undefined;
-  readonly logger?: Pick<Logger, "info" | "warn">;
 }
 
 /**

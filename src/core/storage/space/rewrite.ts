@@ -19,6 +19,7 @@ import type { Mirror, Tables } from "../database/tables.ts";
 import { CachedFile } from "../disk/cached-file.ts";
 import type { Deferral } from "../disk/deferral.ts";
 import { despiteFailingDisk, throwIfBug } from "../disk/disk-error.ts";
+import { writeMilestone } from "../formats/milestone.ts";
 import { createTables, NODE_SCHEMA } from "../formats/schema.ts";
 import { createStampTable, newRun, writeStamp } from "../formats/stamp.ts";
 
@@ -124,6 +125,8 @@ export class Rewrite implements Mirror {
         database.query(`INSERT INTO ${table} VALUES (${row.map(() => "?")})`).run(...row);
       }
     }
+    const { milestone } = this.#source;
+    if (milestone !== undefined) writeMilestone(database, milestone);
     // Give the new file a new run ID, so that the old file's WAL is never applied to it. The pages
     // of the two files differ.
     const { stamp } = this.#source.transactions;

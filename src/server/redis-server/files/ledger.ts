@@ -26,6 +26,8 @@ export class Ledger {
   readonly marking: Marking | undefined;
   /** Checks the files in use. While any is lost, the data directory may be another one. */
   checkFiles: () => FilesLost | undefined = () => undefined;
+  /** Lets the database record that the ledger and the marks of an earlier copy are outdated. */
+  passMilestone: () => Promise<void> | undefined = () => undefined;
   /** The data directory. Undefined if the ledger is not stored: in memory, and once detached. */
   #directory: string | undefined;
   /** Why the ledger has left its directory. */
@@ -214,7 +216,10 @@ export class Ledger {
     const loss = this.#detachedBy ?? (this.#hasFalseMarks && this.checkFiles());
     if (loss) throw loss;
     this.marking?.markStale();
-    if (this.#hasFalseMarks && this.#directory !== undefined) removeMarks(this.#directory, false);
+    if (this.#hasFalseMarks && this.#directory !== undefined) {
+      removeMarks(this.#directory, false);
+      void this.passMilestone();
+    }
     this.#hasFalseMarks = false;
   }
 }

@@ -278,6 +278,7 @@ export class Saves {
       const parts = { ...this.#parts, formats, signal, isUrgent, isRequired, isStale };
       const bytes = await (kind === "last" ? saveLast(parts) : save(parts));
       if (!isStale()) await ledger.cover(formats);
+      if (!ledger.isDetached) await ledger.passMilestone();
       const elapsedMs = Date.now() - this.#beganAtMs;
       const seconds = Math.round(elapsedMs / 1_000);
       const saved = { status: "ok", seconds, changes, savedAtMs: Date.now() };

@@ -14,6 +14,7 @@ import { type GroupChange, StorageError } from "#core/contracts/interfaces/stora
 import type { Clocks } from "#core/engine/wall-clock.ts";
 import { loadAtOnce } from "#core/replication/replica-contents.ts";
 import { overdraftOf } from "#core/replication/resources/memory.ts";
+import { checkLinks } from "#core/storage/database/data-directory.ts";
 import type { DeferredSyncs } from "#core/storage/disk/deferral.ts";
 import { lockDirectory } from "#core/storage/disk/directory-lock.ts";
 import { removeLeftovers } from "#core/storage/startup/leftovers.ts";
@@ -70,6 +71,7 @@ export async function serveWithFiles(
   // A signal during the recovery takes effect once the node starts.
   let signal: NodeJS.Signals | undefined;
   if (input.embedder === undefined) void catchStopSignals().then((caught) => (signal = caught));
+  await Promise.try(checkLinks, join(files.directory, DATA_FOLDER)).catch(refuse);
   await Promise.try(keepFoldersPrivate, files).catch(refuse);
   const isLocking =
     (persists(files) && !isMember) || (await Promise.try(wasUsed, files).catch(refuse));
@@ -182,6 +184,7 @@ class NodeWithFiles implements Extension {
     this.#staging.target = storage;
     this.#deferred = storage.deferred;
     ledger.checkFiles = () => storage.checkFiles?.();
+    ledger.passMilestone = () => storage.passMilestone?.();
     const commit = (changes: readonly GroupChange[]) => {
       if (this.#saves?.hasJoinedGroup) {
         this.#saves.wroteInGroup();

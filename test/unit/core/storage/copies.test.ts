@@ -117,7 +117,7 @@ describe("an archive of a stopped node", () => {
       unpack({ ...used, ...archive }, directory);
       for (const name of moved) rmSync(join(directory, name));
       expect(start(directory).kept).toEqual(kept);
-      expect(pack(directory)).toContainAllKeys(["kvnode.db", ...ASIDE]);
+      expect(pack(directory)).toContainAllKeys([...Object.keys(archive), ...ASIDE]);
     }
   });
 
@@ -126,7 +126,9 @@ describe("an archive of a stopped node", () => {
     const files = { ...run(archive, 10).killed[9], ...archive };
     const directory = unpack(files);
     expect(refusalOf(() => keptIn(directory))).toContain("restored over the files of another run");
-    const opening = { signal: new AbortController().signal, async migrate() {}, async replay() {} };
+    const skip = async () => {};
+    const { signal } = new AbortController();
+    const opening = { signal, unshare: skip, migrate: skip, replay: skip };
     const inSteps = openSqliteStorageInSteps({ directory, nodeId: "node" }, opening);
     await expect(inSteps).rejects.toMatchObject({ damage: "mismatch" });
     storedMembers(directory);
@@ -172,25 +174,30 @@ test.each(SPANS)("a live copy is a prefix or a mismatch, with spans of %d bytes"
   expect(outcomes).toEqual(new Set(["prefix", "mismatch"]));
 });
 
-test.if(hasLog())("a database that changed while it was copied, after its log, is refused", () => {
-  const directory = newDirectory();
-  const storage = openSqliteStorage({ directory, nodeId: "node", ...EAGER });
-  const record = { ...emptyRecord("memory"), led: 1, promised: 1 };
-  const overwrite = (keys: number, sequence: number) => {
-    const entries = entriesOf("k", keys).map((entry) => ({ ...entry, sequence }));
-    storage.commit([{ group: 0, entries, record }, levelChange(7)]);
-  };
-  overwrite(1_500, 2);
-  compact(storage);
-  overwrite(1, 3);
-  const early = pack(directory);
-  overwrite(1_500, 4);
-  storage.close();
-  expect(start(unpack(early)).kept?.[0]?.entries).toHaveLength(1_500);
-  const spliced = Buffer.from(pack(directory)["kvnode.db"] as Buffer);
-  early["kvnode.db"]?.copy(spliced, 0, 0, spliced.length - 5 * 4_096);
-  expect(start(unpack({ ...early, "kvnode.db": spliced })).damage).toBe("corrupt");
-});
+test.if(hasLog())(
+  "a database that changed while it was copied, after its log, is refused",
+  async () => {
+    const directory = newDirectory();
+    const storage = openSqliteStorage({ directory, nodeId: "node", ...EAGER });
+    const record = { ...emptyRecord("memory"), led: 1, promised: 1 };
+    const overwrite = (keys: number, sequence: number) => {
+      const entries = entriesOf("k", keys).map((entry) => ({ ...entry, sequence }));
+      storage.commit([{ group: 0, entries, record }, levelChange(7)]);
+    };
+    // Put the milestone's page before the rows, because it would show the later stop by itself.
+    await storage.passMilestone();
+    overwrite(1_500, 2);
+    compact(storage);
+    overwrite(1, 3);
+    const early = pack(directory);
+    overwrite(1_500, 4);
+    storage.close();
+    expect(start(unpack(early)).kept?.[0]?.entries).toHaveLength(1_500);
+    const spliced = Buffer.from(pack(directory)["kvnode.db"] as Buffer);
+    early["kvnode.db"]?.copy(spliced, 0, 0, spliced.length - 5 * 4_096);
+    expect(start(unpack({ ...early, "kvnode.db": spliced })).damage).toBe("corrupt");
+  },
+);
 
 describe("a flipped bit is no mismatch", () => {
   test("in any file of a killed node, also at the second start", () => {

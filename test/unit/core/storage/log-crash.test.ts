@@ -123,6 +123,7 @@ test.if(hasLog())(
       { directory: cached, nodeId: "node" },
       {
         signal: new AbortController().signal,
+        async unshare() {},
         async migrate() {},
         async replay(steps) {
           for (const _ of steps) interrupted.push(copyOf(cached));

@@ -171,7 +171,8 @@ export function expectWhole(directory: string, { entries, record = RECORD, optio
 }
 
 export function formatOf(directory: string): unknown[] {
-  const tables = "SELECT name FROM sqlite_master WHERE name != 'stamp' ORDER BY name";
+  const tables =
+    "SELECT name FROM sqlite_master WHERE name NOT IN ('stamp', 'milestone') ORDER BY name";
   return [...query(directory, "PRAGMA user_version"), ...query(directory, tables)];
 }
 

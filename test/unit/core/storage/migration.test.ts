@@ -64,7 +64,12 @@ describe.if(hasLog()).each(Object.entries(OLD))("%s", (_name, old) => {
         isDone = true;
         throw new Error("stopped");
       };
-      const opening = { signal: new AbortController().signal, migrate, replay: migrate };
+      const opening = {
+        signal: new AbortController().signal,
+        migrate,
+        replay: migrate,
+        unshare: migrate,
+      };
       const options = { directory, nodeId: "node", ...old.options };
       await expect(openSqliteStorageInSteps(options, opening)).rejects.toThrow("stopped");
       const [version] = formatOf(directory) as [number];
@@ -164,7 +169,12 @@ describe.if(hasLog())("a refused directory is left as it was", () => {
     const before = filesIn(directory);
     expect(refusalOf(() => start(directory))).toContain(sentence);
     const run = async (steps: Iterable<unknown>) => void Array.from(steps);
-    const opening = { signal: new AbortController().signal, migrate: run, replay: run };
+    const opening = {
+      signal: new AbortController().signal,
+      migrate: run,
+      replay: run,
+      unshare: run,
+    };
     const inSteps = openSqliteStorageInSteps({ directory, nodeId: "node" }, opening);
     await expect(inSteps).rejects.toThrow(sentence);
     expect(filesIn(directory)).toEqual(before);
