@@ -11,10 +11,11 @@ import { isLoopback, isSamePlace } from "#base/endpoints/loopback.ts";
 import type { Logger } from "#base/logging/log.ts";
 import { named } from "#base/text/terms.ts";
 import type { StateMessage } from "../../contracts/protocol/messages.ts";
-import { hasNeverVoted, isLeaving, memberAt } from "../../entries/group/membership.ts";
+import { hasNeverVoted, isLeaving, isRemoved, memberAt } from "../../entries/group/membership.ts";
 import { dialLink } from "../../links/handshake.ts";
 import type { Link, Network } from "../../links/network.ts";
 import { SILENCE_MAX_MS } from "../../links/peer-connection.ts";
+import { inPlace } from "../members.ts";
 import { PRE_VOTE } from "../membership/probe.ts";
 import { addressesIn, isFromLeader } from "../membership/replies.ts";
 import { hasMoved } from "../membership/roster.ts";
@@ -387,6 +388,10 @@ function announceMove(link: Link, reply: StateMessage, { group, settings }: Node
   // It would take this voter of an abandoned history for that member, and replace its data.
   const own = group.roster.recorded && memberAt(group.roster.recorded, slot);
   if (member && own && hasNeverVoted(member) && !hasNeverVoted(own)) return;
+  // A copy that has gone on alone must not take its original's place among the members it removed.
+  const staying = membership?.members.filter((one) => !isLeaving(one)) ?? inPlace(identity.members);
+  if (staying.some((one) => one.slot !== slot && isRemoved(group.roster.recorded, one.slot)))
+    return;
   if (hasMoved(expected, settings.address)) {
     link.send({ type: "announce", group: 0, groupId: identity.groupId, slot, incarnation });
   }

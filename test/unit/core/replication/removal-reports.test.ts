@@ -79,6 +79,25 @@ describe("the copy from a restore drill", () => {
     expect(ignoredBy(leader)).toEqual([]);
   });
 
+  test("does not take the place of its original while that is down", async () => {
+    const world = await afterDrill();
+    const { group, live, copy } = world;
+    // Only a node without a leader announces its address, so the copy gets a member to wait for.
+    world.restart(copy);
+    await group.untilLed();
+    const second = world.startNew("second", { members: [DRILL, "http://second"] });
+    await world.untilMembers(2);
+    await group.outcome(copy.service.configure({ writeQuorum: 1 }));
+    world.stop(copy, second);
+    const running = live.slice(0, 2);
+    for (const member of running) world.restart(member);
+    const leader = await leaderAmong(world, running);
+    world.restart(copy, { members: [...THREE, DRILL] });
+    await group.clock.advance(LONG_MS);
+    expect(running.map(kindOf)).toEqual(["member", "member"]);
+    expect(leader.service.status().members).toEqual(THREE);
+  });
+
   test("neither stops nor takes over nodes that start beside it", async () => {
     const world = await afterDrill();
     const { group, live, copy } = world;
@@ -237,7 +256,7 @@ describe("with AUTO_JOIN, a removed node", () => {
   }
 });
 
-test("a voter that has heard of its removal is not told to empty itself by its own side", async () => {
+test("a voter that has heard of its removal keeps its advice while its side leads", async () => {
   const world = await startDurable(5, { members: undefined });
   const { group } = world;
   const [survivor, voter] = [group.follower(3), group.follower(2)];
