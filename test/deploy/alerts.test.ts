@@ -3,7 +3,7 @@
  * scenario lists *all* alerts that fire in it, so it also shows that the others do not.
  */
 import { afterAll, describe, expect, test } from "bun:test";
-import { appendFileSync, rmSync, writeFileSync } from "node:fs";
+import { appendFileSync, cpSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { ControllerStatus } from "#core/contracts/api/status.ts";
 import { idealOf } from "../process/torture/partitioned/placement.ts";
@@ -15,6 +15,7 @@ import { freePorts } from "../support/processes/free-port.ts";
 import {
   type KvnodeProcess,
   type Launch,
+  runKvnode,
   startKvnode,
 } from "../support/processes/kvnode-process.ts";
 import { has } from "../support/runner/needs.ts";
@@ -254,6 +255,39 @@ describe("alerts of a group with a fixed leader", () => {
     await expectAlerts([leaderless], ["NobodyLeads"]);
     expect((await call("POST", `${follower}/admin/promote`, { force: true })).status).toBe(200);
     await expectAlerts([{ scrape: await scrape(urls), minutes: 1 }], ["PossibleLoss"]);
+  });
+
+  const reported = { alerts: ["RemovalReported"] };
+  scenario("beside the copy from a restore drill", reported, async (expectAlerts) => {
+    const [leader = "", follower = "", copy = ""] = newUrls(3);
+    const [own, original, copied] = [newDirectory(), newDirectory(), newDirectory()];
+    const startLeader = (env: Record<string, string>) =>
+      start(leader, { ...env, WRITE_QUORUM: "1", DATA_DIR: own });
+    const live = [leader, follower];
+    const startFollower = () => start(follower, { ROLE: "follower", DATA_DIR: original });
+    const stopped = await startFollower();
+    const first = await startLeader({ FOLLOWERS: follower });
+    await untilReady(...live);
+    await kill(stopped);
+    cpSync(original, copied, { recursive: true });
+    await startFollower();
+
+    const drill = await start(copy, { DATA_DIR: copied, MEMBERS: copy, CLUSTER: "drill" });
+    for (const words of [
+      "promote --force-unclean",
+      "quorum 0 --force",
+      `member remove ${leader}`,
+    ]) {
+      expect(await runKvnode([...words.split(" "), "--node", copy])).toMatchObject({ code: 0 });
+    }
+    await kill(drill);
+    await start(copy, { DATA_DIR: copied, MEMBERS: copy });
+    await kill(first);
+    await startLeader({ MEMBERS: [...live, copy].join() });
+    await untilMetric(leader, /^kvnode_ignored_removal_reports 1/m);
+    await untilReady(...live);
+    await write(leader);
+    await expectAlerts([{ scrape: await scrape(live), minutes: 1 }], reported.alerts);
   });
 });
 

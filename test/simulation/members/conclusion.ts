@@ -1,10 +1,11 @@
 /**
  * The liveness check of membership changes. After the faults heal, every change that was started
  * must complete, all members must agree, and removed nodes must know that they were. A process with
- * AUTO_JOIN must have joined, unless it was removed, its data is too old, or it knows no member.
+ * AUTO_JOIN must have joined, unless it was removed, its data is too old or from an abandoned
+ * epoch, or it knows no member.
  */
 import { hasNeverVoted, isRemoved, type Membership } from "#core/entries/group/membership.ts";
-import { canDetectLosses } from "#core/replication/rollback/history.ts";
+import { canDetectLosses, derivesFrom } from "#core/replication/rollback/history.ts";
 import type { SimulatedProcess } from "#playground/simulation/group-machine.ts";
 import type { Recovery } from "../recovery.ts";
 import { machineAt } from "../world/member.ts";
@@ -64,12 +65,13 @@ function hasData({ node: { group } }: SimulatedProcess): boolean {
   return !group.empty || group.rolledBack;
 }
 
+function lineageOf({ node: { group } }: SimulatedProcess) {
+  const { syncedEpoch: epoch, commitWatermark } = group.record.rolledBack ?? group.record;
+  return { epoch, commitWatermark, history: group.record.history ?? [] };
+}
+
 /** Whether it can't tell if the group has lost any of its writes. */
 function isTooOld(process: SimulatedProcess, leader: SimulatedProcess): boolean {
-  const lineageOf = ({ node: { group } }: SimulatedProcess) => {
-    const { syncedEpoch: epoch, commitWatermark } = group.record.rolledBack ?? group.record;
-    return { epoch, commitWatermark, history: group.record.history ?? [] };
-  };
   return hasData(process) && !canDetectLosses(lineageOf(process), lineageOf(leader));
 }
 
@@ -77,7 +79,19 @@ function isTooOld(process: SimulatedProcess, leader: SimulatedProcess): boolean 
 function isDueToJoin(process: SimulatedProcess, leader: SimulatedProcess): boolean {
   const { settings, group } = process.node;
   const mayAsk = settings.autoJoin && !group.roster.hasBelonged && !group.rolledBack;
-  return mayAsk && !isTooOld(process, leader);
+  return mayAsk && !isTooOld(process, leader) && !needsPerson(process, leader);
+}
+
+/**
+ * Whether a node whose data does not show its removal must wait for a person: it lists no current
+ * member whose report it could believe, or it has been in an epoch that the group has abandoned.
+ */
+function needsPerson(process: SimulatedProcess, leader: SimulatedProcess): boolean {
+  const { roster } = process.node.group;
+  if (!hasData(process) || roster.own === undefined) return false;
+  const current = leader.node.group.roster.members.map(({ address }) => address);
+  const knowsMember = roster.members.some(({ address }) => current.includes(address));
+  return !knowsMember || !derivesFrom(lineageOf(leader), lineageOf(process).epoch);
 }
 
 /**
