@@ -16,6 +16,7 @@ import type {
 import type { FilesLost } from "../contracts/interfaces/storage.ts";
 import { openDataDirectory } from "./database/data-directory.ts";
 import { closeUnchanged, type DirectoryOptions, openDatabase } from "./database/database.ts";
+import { MilestoneFile } from "./database/milestone-file.ts";
 import { Reconnecting } from "./database/reconnecting.ts";
 import { Transactions } from "./database/transactions.ts";
 import { walOf } from "./database/wal.ts";
@@ -26,7 +27,6 @@ import {
   toStorageError,
 } from "./disk/disk-error.ts";
 import { FilesInUse } from "./disk/files-in-use.ts";
-import { MilestoneFile } from "./disk/milestone-file.ts";
 import { withAdvice } from "./disk/refused-access.ts";
 import { removeTornMark } from "./disk/torn-mark.ts";
 import { readMilestone, writeMilestone } from "./formats/milestone.ts";

@@ -20,6 +20,7 @@ import type { Entry } from "../entries/formats/entry.ts";
 import { removeImage, replaceDatabase } from "./database/data-directory.ts";
 import { closeUnchanged, type DirectoryOptions, openDatabase } from "./database/database.ts";
 import { applyToTables, toLogged } from "./database/group-changes.ts";
+import { MilestoneFile } from "./database/milestone-file.ts";
 import { Reconnecting } from "./database/reconnecting.ts";
 import { Sides } from "./database/sides.ts";
 import { Tables } from "./database/tables.ts";
@@ -37,7 +38,6 @@ import {
   toStorageError,
 } from "./disk/disk-error.ts";
 import { FilesInUse } from "./disk/files-in-use.ts";
-import { MilestoneFile } from "./disk/milestone-file.ts";
 import { removeTornMark } from "./disk/torn-mark.ts";
 import type { Milestone } from "./formats/milestone.ts";
 import { recordFromJson } from "./formats/record-json.ts";

@@ -1,6 +1,6 @@
 /**
  * Decides whether a state still has the writes that a resuming watcher has seen. It may lack them
- * if it was put back from a copy, or has lost its last writes in a power failure. This file is pure.
+ * if it was put back from a copy, or has lost its last writes in a power failure.
  */
 import type { EndedEpoch } from "../contracts/protocol/group-record.ts";
 import type { ResumeToken } from "./token.ts";

@@ -11,9 +11,9 @@ import type { Logger } from "#base/logging/log.ts";
 import { roundBytes } from "#base/text/bytes.ts";
 import { hasCode, NO_ROOM, statIfPresent } from "#base/tolerate.ts";
 import { removeUnfinished, unfinishedPathOf } from "../database/data-directory.ts";
+import { milestonesIn } from "../database/milestone-file.ts";
 import { walOf } from "../database/wal.ts";
 import { DiskFull } from "../disk/disk-error.ts";
-import { milestonesIn } from "../disk/milestone-file.ts";
 import { spareBytesIn } from "../disk/volume.ts";
 
 /** How much one step copies and syncs. */

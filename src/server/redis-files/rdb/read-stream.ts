@@ -106,8 +106,8 @@ function* readGroup(input: RdbInput, form: number): Generator<CollectionMember> 
     yield { name: RECORDS.consumers(group) + consumer, value: String(seenAtMs) };
     for (let left = input.count(); left > 0; left--) yield* pending.readOwned(consumer);
   }
-  // XNACK leaves pending entries without a consumer, and lists them. Redis also loads unlisted ones.
-  // All get the empty name, as in XPENDING.
+  // XNACK leaves pending entries without a consumer, and lists them. Redis also loads unlisted
+  // ones. All get the empty name, as in XPENDING.
   const released = form >= 5 ? input.count() : 0;
   if (pending.unowned > 0 && !hasNameless) yield { name: RECORDS.consumers(group), value: "0" };
   for (let left = released; left > 0; left--) yield* pending.readOwned("");

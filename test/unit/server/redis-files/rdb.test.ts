@@ -152,11 +152,10 @@ describe("the reader", () => {
 describe("what Redis loads although it is inconsistent", () => {
   const id = (sequence: number) => hex(`${"00".repeat(7)}01${"00".repeat(7)}0${sequence}`);
   /** A listpack of numbers below 128. */
-  const packOf = (numbers: number[]) =>
-    short(
-      `${String.fromCharCode(7 + 2 * numbers.length)}\0\0\0${String.fromCharCode(numbers.length)}\0` +
-        `${numbers.map((it) => String.fromCharCode(it, 1)).join("")}\xff`,
-    );
+  function packOf(numbers: number[]): string {
+    const header = [7 + 2 * numbers.length, 0, 0, 0, numbers.length, 0];
+    return short(String.fromCharCode(...header, ...numbers.flatMap((it) => [it, 1]), 0xff));
+  }
   const consumer = (name: string) => `${short(name)}${"\0".repeat(8)}\x01${id(1)}`;
   /** The stream `k`, whose only entry is 1-1, and is pending. */
   function streamFile({
@@ -168,7 +167,8 @@ describe("what Redis loads although it is inconsistent", () => {
     const pack = packOf([live, 0, 1, 7, 0, 2, 0, 0, 8, 4, ...more]);
     const pending = `\x01${id(1)}${"\0".repeat(8)}\x01`;
     const owners = String.fromCharCode(consumers.length) + consumers.join("");
-    const rest = `${String.fromCharCode(length)}\x01\x01\x01${short("g")}\x01\x01${pending}${owners}`;
+    const group = `${short("g")}\x01\x01${pending}${owners}`;
+    const rest = `${String.fromCharCode(length)}\x01\x01\x01${group}`;
     return fileOf(`\x0f${short("k")}\x01${short(id(1))}${pack}${rest}`, "REDIS0009");
   }
 

@@ -1,7 +1,7 @@
 /**
  * Finds a database that is later than its directory, as in a snapshot of hard links. Such a
  * snapshot shares the contents of the files with the node, but has its own names. So the name of an
- * empty file counts the node's *milestones*, such as clean stops, and the database repeats the count.
+ * empty file counts the node's *milestones*, such as clean stops, and the database repeats that.
  *
  * The invariant: a name is durable before the database records it. No crash can therefore leave the
  * database ahead.
@@ -13,8 +13,8 @@ import { PRIVATE_FILE } from "#base/files/private.ts";
 import { DATABASE_FILE } from "#base/process/data-names.ts";
 import { shellWord } from "#base/text/words.ts";
 import { removeIfPresent } from "#base/tolerate.ts";
+import { damageError } from "../disk/disk-error.ts";
 import type { Milestone } from "../formats/milestone.ts";
-import { damageError } from "./disk-error.ts";
 
 const NAME = /^kvnode\.milestone-([\da-f]{8})-(0|[1-9]\d{0,14})$/;
 
