@@ -22,6 +22,8 @@ const SLICES = {
   "core/replication/follower/snapshot-loader.ts": 2,
   "server/http/kv/backup.ts": 1,
   "server/serving/load-storage.ts": 1,
+  // The node has lost its files, so it refuses writes, and its data is at risk until this ends.
+  "server/serving/rescue-node.ts": 1,
   // The last save, and one whose replaced entries would otherwise fill the memory.
   "server/serving/rdb/encode-snapshot.ts": 1,
 };

@@ -61,7 +61,7 @@ const OWN_WALL_CLOCK = /\b(Date|Temporal|timeOrigin)\b|\btimeOfDayMs\s*(\?\.)?\(
 const OWN_WALL_CLOCK_IN = [
   "src/server/http/admin/status.ts",
   "src/server/http/controller/status.ts",
-  "src/server/http/kv/backup.ts",
+  "src/server/http/kv/backup-text.ts",
   "src/server/http/metrics/process.ts",
   // TIME.
   "src/server/redis/commands/server/info.ts",

@@ -114,6 +114,37 @@ test("a worker is rebuilt, and a controller continues once its files are back", 
   await stopAll([controller, node, ...others], "SIGKILL");
 });
 
+test("a member, a worker and a controller save their data at a stop", async () => {
+  const follower = startIn({ ROLE: "follower" });
+  const members = [startIn({ FOLLOWERS: follower.url, WRITE_QUORUM: "1" }), follower];
+  const liveness = { HEARTBEAT_INTERVAL: "100ms", HEARTBEAT_TIMEOUT: "1s" };
+  const controller = startIn({ ...liveness, ROLE: "controller" });
+  const joining = { ROLE: "worker", CONTROLLER: controller.url, REPLICAS: "1", PARTITIONS: "4" };
+  const worker = startIn({ ...joining, ...liveness, NODE_ID: "w" });
+  await Promise.all([...members, controller, worker].map(waitUntilReady));
+  for (const node of [members[0]!, worker]) {
+    for (const key of "abcdef") await waitUntil(async () => (await put(node, key)).status === 200);
+  }
+  async function rescue(node: GroupNode) {
+    remove(node);
+    expectExit(await node.stop(), 0);
+    return logged(node, "storage.rescued")[0] as { file: string; reason: string };
+  }
+
+  const { reason } = await rescue(controller);
+  expectExit(await runShell(/run `([^`]+)`/.exec(reason)?.[1] ?? "false"), 0);
+  const next = startNode(controller.env);
+  await waitUntilReady(next);
+  expectExit(await runShell(`kvnode check --wait 20s --node ${next.url}`), 0);
+  expect(logged(next, "storage.rescue_found")).toHaveLength(1);
+
+  for (const { file } of await Promise.all([...members, worker].map(rescue))) {
+    const { stdout } = await runShell(`kvnode restore --verify --json ${file}`);
+    expect(JSON.parse(stdout)).toMatchObject({ entries: 6 });
+  }
+  await next.stop();
+});
+
 test("after SAVE, a single redis-server has its data even if it is killed", async () => {
   const directory = newDirectory();
   const flags = ["--appendonly", "yes"];

@@ -77,6 +77,7 @@ export function openControllerStore(options: DirectoryOptions): ControllerFile {
         throw error;
       }
     });
+    filesInUse.watchDirectoryOf(path);
     removeTornMark(options.directory);
   } catch (error) {
     filesInUse.close();

@@ -166,6 +166,7 @@ export class SqliteStorage implements DiskStorage {
     const shared = { deferral, filesInUse: this.#filesInUse };
     try {
       this.#connection = new Reconnecting((before) => connect(opened, shared, before));
+      this.#filesInUse.watchDirectoryOf(databasePath);
     } catch (error) {
       this.#filesInUse.close();
       throw error;

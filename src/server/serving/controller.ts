@@ -28,6 +28,8 @@ import { injectFaults } from "../transport/detour.ts";
 import { adviceForController, CHECK_FILES_EVERY_MS, FileGuard } from "./file-guard.ts";
 import { logStrayFiles } from "./load-storage.ts";
 import { type Application, type ServeInput, serveProcess } from "./process.ts";
+import { Rescue } from "./rescue.ts";
+import { ControllerRecords } from "./rescue-controller.ts";
 import { failStartup, startupStep } from "./start-failure.ts";
 
 const SYSTEM = { clock: systemClock, random: systemRandom };
@@ -50,7 +52,7 @@ export function serveController(options: ServeInput<ControllerSettings>): Promis
       const settings = withListeningPort(configured, port);
       if (configured.etcd !== undefined) security.certificates.watchEtcd(configured.etcd);
       const parts = { settings, logger, closeLast };
-      const { service, peers, end, clusterId } =
+      const { service, clusterId, ...application } =
         configured.etcd === undefined
           ? startupStep(() => startEmbedded(parts))
           : await unlessAborted(stopping, startOnEtcd(parts, configured.etcd)).catch(failStartup);
@@ -68,7 +70,7 @@ export function serveController(options: ServeInput<ControllerSettings>): Promis
         overTls: security.certificates.server !== undefined,
         metrics: new ControllerMetrics(logger.counts, security.certificates.expiry.list),
       });
-      return { fetch, peers, end };
+      return { ...application, fetch };
     },
   });
 }
@@ -79,13 +81,13 @@ interface StartParts {
   closeLast(store: { close(): void }): void;
 }
 
-interface Started extends Pick<Application, "peers" | "end"> {
+interface Started extends Pick<Application, "peers" | "end" | "finish"> {
   readonly service: ControllerService;
   clusterId(): string | undefined;
 }
 
 function startEmbedded(parts: StartParts): Started {
-  const store = guarded(openDirectory(parts), parts);
+  const { store, rescue } = guarded(openDirectory(parts), parts);
   const controller = new Controller({ ...SYSTEM, ...parts, store });
   controller.start();
   return {
@@ -93,6 +95,7 @@ function startEmbedded(parts: StartParts): Started {
     peers: () => controller.state?.workers.map(({ record }) => record.address) ?? [],
     clusterId: () => controller.state?.identity.id,
     end: () => controller.stop(),
+    finish: () => rescue.finish(),
   };
 }
 
@@ -113,13 +116,37 @@ async function startOnEtcd(parts: StartParts, etcd: EtcdSettings): Promise<Start
   };
 }
 
-/** Makes commits fail while the store's files are removed or replaced. */
-function guarded(store: ControllerFile, { logger, closeLast }: StartParts): ControllerStore {
-  const guard = new FileGuard({ findLoss: store.findLoss, advice: adviceForController, logger });
+/** Makes commits fail while the file is removed or replaced, and then rescues its records. */
+function guarded(file: ControllerFile, { settings, logger, closeLast }: StartParts) {
+  const guard = new FileGuard({ findLoss: file.findLoss, advice: adviceForController, logger });
+  const records = new ControllerRecords(settings);
+  const rescue = new Rescue({
+    directory: settings.dataDirectory,
+    nodeId: settings.nodeId,
+    logger,
+    findLoss: () => guard.check(),
+    dataBytes: () => records.bytes,
+    format: () => records,
+  });
+  rescue.warnOfEarlier();
+  closeLast(rescue);
   const checking = new Owner(systemClock);
   closeLast({ close: () => checking.end() });
-  systemClock.scheduler.checks.every(checking, CHECK_FILES_EVERY_MS, () => guard.check());
-  return { ...store, commit: (changes) => guard.commit(store, changes), loss: () => guard.loss };
+  systemClock.scheduler.checks.every(checking, CHECK_FILES_EVERY_MS, () => rescue.check());
+  const store: ControllerStore = {
+    ...file,
+    load() {
+      const loaded = [...file.load()];
+      records.note(loaded);
+      return loaded;
+    },
+    commit(changes) {
+      guard.commit(file, changes);
+      records.note(changes);
+    },
+    loss: () => guard.loss,
+  };
+  return { store, rescue };
 }
 
 function openDirectory({ settings, logger, closeLast }: StartParts): ControllerFile {

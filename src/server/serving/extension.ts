@@ -11,6 +11,7 @@ import type { NodeStorage } from "./load-storage.ts";
 import type { LoadProgress } from "./loading-port.ts";
 import { removeMarks } from "./marks.ts";
 import type { ProcessParts } from "./process.ts";
+import type { Rescue, RescueFormat } from "./rescue.ts";
 
 export interface Extension extends Pick<Interpreter, "wrote"> {
   readonly redis?: Pick<RedisParts, "persistence" | "flushedAll" | "configuration" | "syncs">;
@@ -25,6 +26,12 @@ export interface Extension extends Pick<Interpreter, "wrote"> {
   readonly unloadedData?: () => string | undefined;
   /** Returns advice for a node whose files in use are lost, if the usual advice does not apply. */
   readonly adviceOnLoss?: () => string | undefined;
+  /** The folder for rescued data, if the extension may move the data directory away. */
+  readonly rescueDirectory?: string | undefined;
+  /** Returns the format for rescued data, if a backup does not suit. */
+  readonly rescueFormat?: () => RescueFormat | undefined;
+  /** Whether data that is only in memory must be saved, once `end` has run. The default is true. */
+  readonly wantsRescue?: () => boolean;
   /** Called once the node has started. No client is served before it resolves. */
   start?(parts: ExtensionParts): Promise<void>;
   /** Called after the last write, and before the storage is closed. */
@@ -38,6 +45,8 @@ export interface ExtensionParts extends Pick<ProcessParts, "stopping" | "stop" |
     "service" | "libraries" | "maxValueBytes" | "budgets" | "clientLimits" | "scripts" | "transfers"
   >;
   readonly garbage: YoungGarbage;
+  /** Undefined for a node in memory. */
+  readonly rescue: Rescue | undefined;
   readonly onProgress?: ((progress: LoadProgress) => void) | undefined;
 }
 

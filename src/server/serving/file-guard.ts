@@ -63,10 +63,14 @@ export class FileGuard {
 
 const MOVE_BACK = "If you only moved files, move them back.";
 
+export function nodeFlagOf({ address, security }: CommonSettings): string {
+  return `--node ${shellWord(security.tls.TLS_CERT ? withHttps(address) : address)}`;
+}
+
 /** The advice for a member, a worker, or a single node under `kvnode serve`. */
 export function adviceForNode(settings: CommonSettings, isWorker: boolean): string {
-  const { nodeId, address, security, dataDirectory = "" } = settings;
-  const node = `--node ${shellWord(security.tls.TLS_CERT ? withHttps(address) : address)}`;
+  const { nodeId, dataDirectory = "" } = settings;
+  const node = nodeFlagOf(settings);
   // A backup replaces a file of the same name, which may be the only copy of another node's data.
   const time = new Date().toISOString().replace(/[-:]|\.\d+/g, "");
   const file = `rescued-${nodeId.replace(/[^\w.-]/g, "_")}-${time}.kvbackup`;
@@ -84,7 +88,8 @@ export function adviceForNode(settings: CommonSettings, isWorker: boolean): stri
 export function adviceForController(): string {
   return (
     `${MOVE_BACK} Otherwise first run \`${kvnode("backup", "FILE", "--node", "WORKER")}\`, ` +
-    "because the workers still serve. Then restart the controller on a current copy of its " +
-    "directory. If there is none, restore the backup into a new cluster."
+    "because the workers still serve. Then stop the controller, which saves its state, and " +
+    "follow the event storage.rescued in its log. If that fails, restore the backup into a new " +
+    "cluster."
   );
 }

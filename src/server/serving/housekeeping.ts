@@ -15,6 +15,7 @@ import { StorageError } from "#core/contracts/interfaces/storage.ts";
 import type { Node } from "#core/replication/node/node.ts";
 import { CHECK_FILES_EVERY_MS } from "./file-guard.ts";
 import type { NodeStorage } from "./load-storage.ts";
+import type { Rescue } from "./rescue.ts";
 
 const CHECK_EVERY_MS = 1_000;
 /** The data counts as settled if its size changes by at most this fraction between two checks. */
@@ -31,6 +32,8 @@ const ROW_GARBAGE = 4;
 const CHECKS_AFTER_FAILURE = 60;
 
 export interface HousekeepingParts {
+  /** Checks the files in use. Undefined for a node in memory. */
+  readonly rescue?: Pick<Rescue, "warnOfEarlier" | "check" | "close"> | undefined;
   readonly node: Node;
   readonly storage: NodeStorage;
   readonly garbage: YoungGarbage;
@@ -55,10 +58,11 @@ export class Housekeeping {
 
   constructor(parts: HousekeepingParts) {
     this.#parts = parts;
-    const { clock, storage } = parts;
+    const { clock, storage, rescue } = parts;
+    rescue?.warnOfEarlier();
     clock.scheduler.checks.every(clock, CHECK_EVERY_MS, () => this.#check());
     clock.scheduler.checks.every(clock, CHECK_FILES_EVERY_MS, () => {
-      if (storage.checkFiles?.() && !parts.node.journal.failure) this.#forceCommit();
+      if (rescue?.check() && !parts.node.journal.failure) this.#forceCommit();
     });
     const task = clock.scheduler.pacer.task(clock, "adaptive", (step) => this.#checkpoint(step));
     storage.onCheckpointDue?.(() => {
@@ -73,6 +77,7 @@ export class Housekeeping {
    */
   close(): void {
     for (const steps of this.#running.values()) steps.return(undefined);
+    this.#parts.rescue?.close();
   }
 
   #check(): void {

@@ -4,11 +4,17 @@ import type { StopSignal } from "#base/clock.ts";
 import type { Logger } from "#base/logging/log.ts";
 import type { YoungGarbage } from "#base/memory/young-garbage.ts";
 import { systemClock } from "#base/scheduling/system-clock.ts";
-import { FilesLost, type Storage, type StoredGroup } from "#core/contracts/interfaces/storage.ts";
+import {
+  FilesLost,
+  type Storage,
+  StorageError,
+  type StoredGroup,
+} from "#core/contracts/interfaces/storage.ts";
 import type { Replica } from "#core/entries/replica.ts";
 import { LoadedEntries, loadInSteps } from "#core/replication/replica-contents.ts";
 import { snapshotsIn, storedBytes } from "#core/storage/database/data-directory.ts";
 import { despiteFailingDisk } from "#core/storage/disk/disk-error.ts";
+import { uncheckedFile } from "#core/storage/disk/files-in-use.ts";
 import { createMemoryStorage } from "#core/storage/memory.ts";
 import type { MigrationOptions } from "#core/storage/migrations/node-file.ts";
 import { snapshotDirectory, snapshotPathOf } from "#core/storage/snapshots/snapshot-directory.ts";
@@ -179,10 +185,16 @@ function needsImage(directory: string, replicas: Map<number, Replica>): boolean 
 function withFiles(rows: DiskStorage, directory: string, { adviceOnLoss, logger }: LoadOptions) {
   const files = new StorageWithFiles(rows, snapshotDirectory(directory, rows));
   function findLostSnapshot(): FilesLost | undefined {
-    const name = files.findLost();
-    if (name === undefined) return undefined;
-    const path = snapshotPathOf(directory, name);
-    return new FilesLost(`${path} was removed, moved or replaced while it was in use.`);
+    try {
+      const name = files.findLost();
+      if (name === undefined) return undefined;
+      const path = snapshotPathOf(directory, name);
+      return new FilesLost(`${path} was removed, moved or replaced while it was in use.`);
+    } catch (error) {
+      if (!(error instanceof StorageError)) throw error;
+      const { code = "EIO", path } = (error.cause ?? {}) as NodeJS.ErrnoException;
+      return uncheckedFile(path ?? snapshotPathOf(directory, "*"), code);
+    }
   }
   const findLoss = () => rows.findLoss() ?? findLostSnapshot();
   return { files, guard: new FileGuard({ findLoss, advice: adviceOnLoss, logger }) };

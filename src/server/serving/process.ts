@@ -62,6 +62,8 @@ export interface Application {
   fetch(request: Request): Response | Promise<Response>;
   /** Shuts down gracefully, finishing the requests in progress. The result is awaited. */
   end(): unknown;
+  /** The last step of a stop, once all stores are closed. It may throw CommandError. */
+  finish?(): Promise<void> | undefined;
   /** The URLs of all servers that the application may have to connect to. */
   peers(): readonly string[];
   /**
@@ -129,6 +131,7 @@ export async function serveProcess<Link>(options: ServeOptions<Link>): Promise<v
   const stores: { close(): void }[] = [];
   const stopping = new AbortController();
   const stopRequest = Promise.withResolvers<string>();
+  let finish: Application["finish"];
   void stopSignal.then(() => stopping.abort());
   try {
     const application = await start({
@@ -141,7 +144,7 @@ export async function serveProcess<Link>(options: ServeOptions<Link>): Promise<v
       stop: stopRequest.resolve,
     });
     answer = (request) => application.fetch(request);
-    peers = application.peers;
+    ({ peers, finish } = application);
     started.resolve();
     const recipients = embedder ? undefined : application.recipients;
     const reports = recipients && new ProgressReports({ ...security, recipients, logger });
@@ -170,6 +173,7 @@ export async function serveProcess<Link>(options: ServeOptions<Link>): Promise<v
     for (const store of stores.toReversed()) store.close();
   }
   logger.flush();
+  await finish?.();
   logger.info("node.stopped");
 }
 

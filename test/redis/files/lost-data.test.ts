@@ -1,8 +1,14 @@
 /** A single `kvnode redis-server` whose own data directory is removed or replaced as it runs. */
-import { describe, expect, test } from "bun:test";
+import { describe, expect, spyOn, test } from "bun:test";
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { foldersIn, runShell } from "../../support/processes/beside-files.ts";
+import { disk } from "#server/redis-server/files/disk.ts";
+import {
+  choicesIn,
+  foldersIn,
+  runShell,
+  sendShutdown,
+} from "../../support/processes/beside-files.ts";
 import { hasLinux } from "../../support/runner/needs.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../support/runner/temporary-directory.ts";
 import { waitUntil } from "../../support/runner/wait-until.ts";
@@ -37,7 +43,11 @@ async function startWithCopies(flags: string[]) {
     await using next = await start(directory, flags);
     return ((await next.ask("KEYS *")) as string[]).sort().join("");
   }
-  return { ...node, directory, run, untilLogged, keysAtNextStart };
+  async function save(command: string) {
+    await node.ask(command);
+    await waitUntil(async () => !/_in_progress:1/.test(`${await node.ask("INFO persistence")}`));
+  }
+  return { ...node, directory, run, save, untilLogged, keysAtNextStart };
 }
 
 describe.if(hasLinux("the commit log")).each(Object.entries(MODES))("with %s", (_, flags) => {
@@ -73,21 +83,89 @@ test("the node refuses writes, serves reads, and saves beside a restored directo
   node.run(`cmp stopped/kvnode.db ${aside}/kvnode.db`);
 });
 
-test("writes resume when the directory is back, unless the node has saved since", async () => {
-  await using node = await startWithCopies([]);
-  node.run("mv dir away");
-  await node.untilLogged("storage.failed");
-  node.run("mv away dir");
-  await node.untilLogged("storage.recovered");
-  expect(await node.ask("SET d 1")).toBe("OK");
-
+test.each([
+  ["no save", "PING", []],
+  ["SAVE", "SAVE", []],
+  ["BGREWRITEAOF", "BGREWRITEAOF", MODES.appendonly],
+])("writes resume when the directory is back, also after %s", async (_, command, flags) => {
+  await using node = await startWithCopies(flags);
   node.run("mv dir/kvnode-data away");
-  expect(await node.ask("SAVE")).toBe("OK");
+  if (command === "PING") await node.untilLogged("storage.failed");
+  await node.save(command);
   node.run("mv away dir/kvnode-data");
-  // The stored ledger lacks the save, so a start would load the save and drop this write.
-  expect(await node.ask("SET a 2").catch(String)).toMatch(/INDETERMINATE|TRYAGAIN/);
+  await waitUntil(async () => (await node.ask("SET d 1")) === "OK");
+  // A start must not prefer the save from the time of the loss, which lacks this write.
+  node.run("cp -Rp dir killed");
   await node.stop();
+  node.run("rm -r dir && mv killed dir");
   expect(await node.keysAtNextStart()).toBe("abcd");
+});
+
+describe("a restore beside a running node", () => {
+  const SWAP = "mv dir away && mkdir dir && cp -p away/dump.rdb dir";
+
+  test.each<[string, string[], string]>([
+    [SWAP, [], "PING"],
+    [SWAP, MODES.appendonly, "BGREWRITEAOF"],
+    [SWAP, MODES["appendonly alone"], "SAVE"],
+    ["cp -p dir/dump.rdb . && rm -r dir/kvnode-data && cp -p dump.rdb dir", [], "BGSAVE"],
+  ])("is left alone after `%s` with %j", async (script, flags, command) => {
+    await using node = await startWithCopies(flags);
+    node.run(`${script} && cp -Rp dir before`);
+    await node.save(command);
+    await node.stop();
+    node.run("diff -r -x 'kvnode-rescued-*' before dir");
+    expect(await node.keysAtNextStart()).toBe("ab");
+    const advice = node.warned("storage.rescued");
+    expect(advice).toHaveLength(1);
+    runShell(choicesIn(advice.join()).load);
+    expect(await node.keysAtNextStart()).toBe("abc");
+    node.run("cmp before/dump.rdb dir/kvnode-aside-*/dump.rdb");
+  });
+
+  test("is not hidden by a save if it has only kvnode-data", async () => {
+    await using node = await startWithCopies([]);
+    node.run("mv dir away && mkdir dir && mv stopped dir/kvnode-data");
+    await node.stop();
+    expect(node.warned("storage.rescued")).toHaveLength(1);
+    expect(foldersIn(node.directory, "dump.rdb")).toEqual([]);
+  });
+
+  test("is left alone if it arrives during a save", async () => {
+    await using node = await startWithCopies([]);
+    const { sync } = disk;
+    using _ = spyOn(disk, "sync").mockImplementationOnce((path) => {
+      node.run("cp dir/dump.rdb . && rm -r dir/kvnode-data && cp dump.rdb dir");
+      return sync(path);
+    });
+    await node.stop();
+    node.run("cmp dump.rdb dir/dump.rdb");
+    expect(node.warned("storage.rescued")).toHaveLength(1);
+  });
+});
+
+test.each([["SHUTDOWN NOSAVE"], ['save ""']])("after %s, a stop saves nothing", async (how) => {
+  await using node = await startWithCopies([]);
+  if (how === 'save ""') await node.ask("CONFIG SET save ");
+  node.run("rm -r dir/kvnode-data");
+  await (how === 'save ""' ? node.stop() : sendShutdown(node.port, "NOSAVE"));
+  await node.ended;
+  expect(foldersIn(node.directory, "kvnode-rescued-")).toEqual([]);
+  expect(await node.keysAtNextStart()).toBe("ab");
+});
+
+test("a stop whose save finds no room saves again once its removed files are closed", async () => {
+  const node = await startWithCopies([]);
+  node.run("rm -r dir/kvnode-data");
+  const { create } = disk;
+  const full = Object.assign(new Error("full"), { code: "ENOSPC", syscall: "open" });
+  using _ = spyOn(disk, "create").mockImplementation((path) =>
+    path.includes("kvnode-rescued-") ? create(path) : Promise.reject(full),
+  );
+  await expect(node.stop()).rejects.toThrow("Redis's files lack writes");
+  runShell(choicesIn(node.warned("storage.rescued").join()).load);
+  _.mockRestore();
+  expect(await node.keysAtNextStart()).toBe("abc");
 });
 
 test("the next start loads the save even if no mark says that it is complete", async () => {

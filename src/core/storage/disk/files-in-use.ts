@@ -3,12 +3,15 @@
  * Writes through an open descriptor succeed even after the file was removed; see ../LOST-FILES.md.
  */
 import { type BigIntStats, closeSync, fstatSync, readSync, statSync } from "node:fs";
-import { resolve } from "node:path";
+import { dirname, resolve } from "node:path";
 import { openFile } from "#base/net/open-files.ts";
 import { FilesLost } from "../../contracts/interfaces/storage.ts";
 
-/** What another program has done to a file. An `overwritten` file is the same inode as before. */
-export type Fate = "removed or moved" | "replaced" | "overwritten";
+/**
+ * What another program has done to a file. An `overwritten` file is the same inode as before. An
+ * `unchecked` one may have met any of these fates, and counts as lost until a check succeeds.
+ */
+export type Fate = "removed or moved" | "replaced" | "overwritten" | "unchecked";
 
 /** Reads a part of a file. The result is shorter if the file is. */
 export type ReadPart = (position: number, length: number) => Buffer;
@@ -18,12 +21,23 @@ const GONE = /^(ENOENT|ENOTDIR|ELOOP|ESTALE)$/;
 /** A copy differs from its original in at least one of these, because no tool can set a ctime. */
 const LIKENESS = ["size", "nlink", "mtimeNs", "ctimeNs", "birthtimeNs"] as const;
 
+const GRANT = `give user ${process.getuid?.()} access to it and to the directories above it`;
+const REMEDIES: Readonly<Record<string, string>> = {
+  EACCES: GRANT,
+  EPERM: GRANT,
+  EMFILE: "close connections or raise the limit on open files",
+  ENFILE: "raise the system's limit on open files",
+  ENOMEM: "free some memory",
+};
+
 export class FileInUse {
   readonly path: string;
   /** Undefined if the file is not watched. */
   readonly handle: number | undefined;
   /** The result of the last `check`. */
   fate: Fate | undefined;
+  /** The error code of the last check that failed. */
+  #code = "";
   /** Whether the file still has what its owner has written. */
   hasOwnBytes: (read: ReadPart) => boolean = () => true;
 
@@ -39,14 +53,15 @@ export class FileInUse {
     } catch (error) {
       const { code } = error as NodeJS.ErrnoException;
       if (code === undefined) throw error;
-      // Any other error, such as that of a failing disk, says nothing about the file.
-      if (GONE.test(code)) this.fate = "removed or moved";
+      this.#code = code;
+      this.fate = GONE.test(code) ? "removed or moved" : "unchecked";
     }
     return this.fate;
   }
 
   /** The result of the last `check`, as an error. */
   get loss(): FilesLost | undefined {
+    if (this.fate === "unchecked") return uncheckedFile(this.path, this.#code);
     return this.fate && new FilesLost(`${this.path} was ${this.fate} while it was in use.`);
   }
 
@@ -61,6 +76,13 @@ export class FileInUse {
   }
 }
 
+export function uncheckedFile(path: string, code: string): FilesLost {
+  return new FilesLost(
+    `${path} can't be checked (${code}), so it may have been replaced. If it was not, ` +
+      `${REMEDIES[code] ?? "check its disk"}, and the node continues by itself.`,
+  );
+}
+
 export class FilesInUse {
   readonly #files = new Map<string, FileInUse>();
   readonly #isWatching: boolean;
@@ -73,6 +95,11 @@ export class FilesInUse {
   /** Watches the file that has this path now, unless the path is already watched. */
   watch(path: string): FileInUse {
     return this.#files.getOrInsertComputed(path, () => new FileInUse(path, this.#isWatching));
+  }
+
+  /** A snapshot of hard links has the same files, so only the directory shows such a restore. */
+  watchDirectoryOf(path: string): void {
+    this.watch(dirname(path));
   }
 
   /**

@@ -106,7 +106,8 @@ export class StorageWithFiles implements Storage, SnapshotFiles {
 
   /**
    * Returns the name of an adopted file that a restart would miss or refuse. A faithful copy is as
-   * good as the original, because these files are opened for each access.
+   * good as the original, because these files are opened for each access. Throws StorageError if
+   * a file can't be read.
    */
   findLost(): string | undefined {
     return this.adopted.values().find((file) => this.#isLost(file))?.name;
@@ -120,8 +121,8 @@ export class StorageWithFiles implements Storage, SnapshotFiles {
       const header = Buffer.from(this.directory.read(file.name, position, HEADER_BYTES));
       return header.readUInt32LE(0) !== file.checksum;
     } catch (error) {
-      if (!(error instanceof StorageError)) throw error;
-      return error.damage !== undefined;
+      if (error instanceof StorageError && error.damage !== undefined) return true;
+      throw error;
     }
   }
 

@@ -63,6 +63,12 @@ export async function localBackup(options: LocalBackupOptions): Promise<Source> 
   throw refusal("recovering", "This node has no data to back up; make the backup at another node.");
 }
 
+/** Like `localBackup`, for only those of these partitions that have data at this node. */
+export function ownBackup(service: KvService, partitions: readonly number[]): Source {
+  const copies = partitions.map((it) => copyHere(service, service.partitioned && it));
+  return sourceOf(copies.filter((copy) => copy !== undefined));
+}
+
 function sourceOf(copies: readonly Copy[]): Source {
   return {
     watch: watchOf(copies.map(({ pages }) => pages)),

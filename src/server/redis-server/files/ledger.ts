@@ -30,8 +30,12 @@ export class Ledger {
   passMilestone: () => Promise<void> | undefined = () => undefined;
   /** The data directory. Undefined if the ledger is not stored: in memory, and once detached. */
   #directory: string | undefined;
-  /** Why the ledger has left its directory. */
+  /** The data directory, also while the ledger is detached. */
+  readonly #home: string | undefined;
+  /** Why the ledger has left its directory. It stays set until the stored ledger is current. */
   #detachedBy: FilesLost | undefined;
+  /** The formats that were saved since then, with labels that outrank the data directory. */
+  readonly #savedDetached = new Set<Format>();
   /** The formats whose files have every client write. */
   readonly #covering: Set<Format>;
   /** Whether a mark on disk may still claim that Redis's files have every write. */
@@ -46,6 +50,7 @@ export class Ledger {
 
   constructor(directory: string | undefined) {
     this.#directory = directory;
+    this.#home = directory;
     const has = (name: string) => directory !== undefined && existsSync(join(directory, name));
     const dialect = basename(process.argv0).startsWith("valkey") ? "valkey" : "redis";
     this.contents = has(LEDGER_FILE)
@@ -91,22 +96,56 @@ export class Ledger {
     return this.#idle;
   }
 
-  get isDetached(): boolean {
+  get refusesCommits(): boolean {
     return this.#detachedBy !== undefined;
   }
 
+  get isDetached(): boolean {
+    return this.#directory !== this.#home;
+  }
+
   /**
-   * If files in use are lost, keeps the ledger only in memory from now on, so that saves need no
-   * data directory. No commit succeeds after that, because the stored ledger would be outdated.
+   * If files in use are lost, keeps the ledger only in memory, so that saves need no data
+   * directory. No commit succeeds until `reattach`, because the stored ledger is outdated.
    */
   detachIfLost(): boolean {
     if (this.isDetached) return true;
-    this.#detachedBy = this.checkFiles();
-    if (!this.isDetached) return false;
+    const loss = this.checkFiles();
+    if (loss === undefined) return false;
+    this.#detachedBy = loss;
     this.#directory = undefined;
     // Make a stop save in any case, so that the next start prefers the save to the data directory.
     this.#covering.clear();
     return true;
+  }
+
+  /** The formats that a save must write before commits resume. Undefined unless that is due. */
+  formatsToReattach(): Format[] | undefined {
+    if (this.#detachedBy === undefined || this.checkFiles()) return undefined;
+    return FORMATS.filter((format) => this.#savedDetached.has(format));
+  }
+
+  /**
+   * Stores the ledger again, once the lost files are back. Call `complete` after a save of
+   * `formatsToReattach`. Until then, a start would prefer the earlier saves to any later commit.
+   */
+  reattach() {
+    this.#directory = this.#home;
+    this.#covering.clear();
+    this.#hasFalseMarks = true;
+    return {
+      complete: async (): Promise<undefined> => {
+        await this.update({});
+        if (this.isDetached) return;
+        this.#detachedBy = undefined;
+        this.#savedDetached.clear();
+      },
+      [Symbol.dispose]: () => {
+        if (this.#detachedBy === undefined) return;
+        this.#directory = undefined;
+        this.#covering.clear();
+      },
+    };
   }
 
   update(change: Partial<Contents>): Promise<void> {
@@ -119,6 +158,8 @@ export class Ledger {
         if (!this.detachIfLost()) throw error;
       }
       this.contents = contents;
+      const detached = this.isDetached ? change.saving?.formats : undefined;
+      for (const format of detached ?? []) this.#savedDetached.add(format);
       const isSaved = (checksum: string) =>
         change.saving?.formats.some((it) => checksum.startsWith(it));
       this.#forgotten = this.#forgotten.filter((checksum) => !isSaved(checksum));
@@ -165,7 +206,7 @@ export class Ledger {
     const { complete = FORMATS, saving } = this.contents;
     const isRecorded = saving === undefined && formats.every((it) => complete.includes(it));
     invariant(isRecorded, "only files that the ledger has settled can cover the data");
-    if (!this.detachIfLost()) this.beforeCommit();
+    if (!this.detachIfLost()) this.#removeFalseMarks();
     const directory = this.#directory;
     for (const format of formats) {
       if (directory !== undefined) disk.mark(join(directory, MARKS[format]));
@@ -215,6 +256,10 @@ export class Ledger {
   beforeCommit(): void {
     const loss = this.#detachedBy ?? (this.#hasFalseMarks && this.checkFiles());
     if (loss) throw loss;
+    this.#removeFalseMarks();
+  }
+
+  #removeFalseMarks(): void {
     this.marking?.markStale();
     if (this.#hasFalseMarks && this.#directory !== undefined) {
       removeMarks(this.#directory, false);

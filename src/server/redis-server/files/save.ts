@@ -16,6 +16,7 @@ import { toFields } from "./label.ts";
 import type { Ledger } from "./ledger.ts";
 import type { Place } from "./marking.ts";
 import { preserveForeign } from "./overwriting.ts";
+import type { OwnFiles } from "./own-files.ts";
 import type { Syncs } from "./syncs.ts";
 import { type WritingParts, writeSnapshot } from "./write-snapshot.ts";
 
@@ -23,6 +24,7 @@ export interface SaveParts extends WritingParts {
   readonly clocks: Clocks;
   readonly files: FileSettings;
   readonly ledger: Ledger;
+  readonly ownFiles: OwnFiles;
   readonly logger: Logger;
   readonly syncs: Pick<Syncs, "all">;
   readonly formats: readonly Format[];
@@ -39,9 +41,12 @@ interface Target {
   readonly texts: ReadonlyMap<string, string>;
 }
 
-/** Saves the data as of this call in each format, and resolves to the size of one data file. */
+/**
+ * Saves the data as of this call in each format, and resolves to the size of one data file. Throws
+ * RestoreInPlace if the data directory is lost, and `dir` has files that are not this process's.
+ */
 export async function save(parts: SaveParts): Promise<number> {
-  const { files, ledger, clocks, formats, signal } = parts;
+  const { files, ledger, ownFiles, clocks, formats, signal } = parts;
   signal.throwIfAborted();
   const { replica, watermarks } = parts.node.group;
   using snapshot = new Snapshot(replica, savedOriginOf(clocks));
@@ -57,7 +62,10 @@ export async function save(parts: SaveParts): Promise<number> {
   const auxiliary = toFields({ run: ledger.contents.run ?? "0", sequence, unixMs: Date.now() });
   const draftOf = (path: string) => draftPathOf(files, path);
   const pathsOf = ({ path, texts }: Target) => [path, ...texts.keys()];
-  if (ledger.isDetached) await disk.makeDirectory(files.directory);
+  if (ledger.isDetached) {
+    await ownFiles.verify();
+    await disk.makeDirectory(files.directory);
+  }
   await settle(files, ledger);
   try {
     const targets = formats.map((format) => targetOf(files, format));
@@ -77,8 +85,8 @@ export async function save(parts: SaveParts): Promise<number> {
       added.push(await checksumOf(target.format, pathsOf(target).map(draftOf)));
     }
     // Sync the commit log first. The next start prefers the data directory, which therefore must
-    // not be older than this save.
-    if (!ledger.isDetached) await unlessAborted(signal, parts.syncs.all());
+    // not be older than this save. While commits are refused, the save is the safer choice.
+    if (!ledger.refusesCommits) await unlessAborted(signal, parts.syncs.all());
     const appendOnly = targets.find(({ format }) => format === "aof");
     const place = appendOnly && (await watchDraft(appendOnly, bytes, parts));
     const manifest = manifestOf(files);
@@ -89,11 +97,12 @@ export async function save(parts: SaveParts): Promise<number> {
     const own = [...ledger.contents.own, ...added];
     const complete = FORMATS.filter((it) => formats.includes(it) || ledger.covers(it));
     await ledger.update({ own, complete, saving, sequence });
-    await preserveForeign(parts);
+    await (ledger.isDetached ? ownFiles.verify() : preserveForeign(parts));
     for (const path of targets.flatMap(pathsOf)) {
       if (path === manifest) await disk.sync(dirname(manifest));
       await disk.rename(draftOf(path), path);
     }
+    ownFiles.note(formats);
     await settle(files, ledger);
     if (place !== undefined) ledger.marking?.watchOnly(place);
     return bytes;

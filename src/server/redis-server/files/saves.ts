@@ -5,6 +5,7 @@ import type { Write } from "#core/entries/formats/entry.ts";
 import { isInternal, isLibraryKey } from "#core/entries/keys/internal-keys.ts";
 import type { ExtensionParts } from "../../serving/extension.ts";
 import { STARTED_AT_SECONDS } from "../../serving/gauges.ts";
+import type { RescueFormat } from "../../serving/rescue.ts";
 import {
   DEFAULT_SAVE_RULES,
   type FileSettings,
@@ -16,6 +17,8 @@ import { explain, SaveError } from "./errors.ts";
 import { FORMATS, type Format, find } from "./found.ts";
 import { saveLast } from "./last-save.ts";
 import type { Ledger } from "./ledger.ts";
+import { OwnFiles, RestoreInPlace } from "./own-files.ts";
+import { rescueAsRdb } from "./rescue-rdb.ts";
 import { type SaveParts, save } from "./save.ts";
 
 const CHECK_EVERY_MS = 100;
@@ -29,9 +32,9 @@ const AOF: readonly Format[] = ["aof"];
 
 /**
  * What has caused a save. In order: SAVE, BGSAVE or a `save` rule, BGREWRITEAOF, the node's start,
- * and its stop.
+ * its stop, and the return of a lost data directory.
  */
-type Kind = "foreground" | "background" | "rewrite" | "first" | "last";
+type Kind = "foreground" | "background" | "rewrite" | "first" | "last" | "return";
 
 export interface SavesParts extends ExtensionParts, Pick<SaveParts, "clocks" | "syncs" | "values"> {
   readonly files: FileSettings;
@@ -66,7 +69,10 @@ export class Saves {
    * data directory.
    */
   rules: readonly SaveRule[];
+  /** Whether the stop was to save, and has not. `end` sets it. */
+  wantsRescue = false;
   readonly #parts: SavesParts;
+  readonly #ownFiles: OwnFiles;
   /** How many keys clients have written. */
   #changes: number;
   /** Whether the RDB file is the empty one that FLUSHALL has saved. */
@@ -76,6 +82,7 @@ export class Saves {
   /** The pending saves. The first is running, and began at `#beganAtMs`. */
   readonly #queue: Kind[] = [];
   #beganAtMs = 0;
+  #lastKind: Kind | undefined;
   #last: Promise<unknown> = Promise.resolve();
   /** Aborts the saves that are in the queue when a stop begins. */
   #canceling = new AbortController();
@@ -87,6 +94,7 @@ export class Saves {
     this.#parts = parts;
     const { files, ledger, node } = parts;
     this.rules = files.saveRules;
+    this.#ownFiles = new OwnFiles(files, ledger);
     // After a crash, the number of unsaved changes is unknown, so it counts as 1.
     this.#changes = FORMATS.some((format) => ledger.covers(format)) || !persists(files) ? 0 : 1;
     node.clock.scheduler.checks.every(node.clock, CHECK_EVERY_MS, () => this.#checkRules());
@@ -105,6 +113,11 @@ export class Saves {
   get hasJoinedGroup(): boolean {
     const { roster, record } = this.#parts.node.group;
     return roster.members.length > 1 || roster.removed || record.admittedTo !== undefined;
+  }
+
+  /** Undefined in a group, whose data is restored from a backup. */
+  get rescueFormat(): RescueFormat | undefined {
+    return this.hasJoinedGroup ? undefined : rescueAsRdb(this.#parts);
   }
 
   /** The fields of INFO persistence. */
@@ -206,6 +219,9 @@ export class Saves {
     this.#stopMode ??= (signal && files.stopModes[signal]) ?? "default";
     const discards = !this.#writesRdb(this.#stopMode) && !files.appendOnly;
     this.failure = await this.#saveLast(this.#stopMode);
+    // Files that are lost only after the last save may have been replaced along with that save.
+    const isSaved = this.failure === undefined && ledger.isDetached;
+    this.wantsRescue = this.hasJoinedGroup || !(discards || isSaved);
     try {
       if (this.hasJoinedGroup) await this.#recordMembership();
       else if (discards && this.#hasUnsavedData()) await ledger.discardUnsaved();
@@ -245,9 +261,14 @@ export class Saves {
   }
 
   #checkRules(): void {
-    const { files, node } = this.#parts;
+    const { files, ledger, node } = this.#parts;
     const nowMs = Date.now();
-    if (this.#queue.length > 0 || node.stopping || node.clock.nowMs() < this.#retry.atMs) return;
+    if (this.#queue.length > 0 || node.stopping) return;
+    const mayRetry = node.clock.nowMs() >= this.#retry.atMs;
+    // Writes wait for this save, so the failure of another kind does not delay it.
+    const unrecorded = mayRetry || this.#lastKind !== "return" ? ledger.formatsToReattach() : null;
+    if (unrecorded) void this.save("return", unrecorded);
+    if (unrecorded || !mayRetry) return;
     const isDue = (last: History, rules: readonly SaveRule[]) =>
       rules.some(
         ({ seconds, changes }) =>
@@ -264,10 +285,12 @@ export class Saves {
     const { logger, ledger, files, node } = this.#parts;
     const histories = wanted.map((format) => this.#history[format]);
     this.#beganAtMs = Date.now();
+    this.#lastKind = kind;
     try {
+      using returning = kind === "return" ? ledger.reattach() : undefined;
       ledger.detachIfLost();
       const formats = kind === "last" ? await this.#outdated(wanted) : wanted;
-      if (formats.length === 0) return undefined;
+      if (formats.length === 0) return await returning?.complete();
       if (this.hasJoinedGroup)
         throw new SaveError("A member writes no files; use `kvnode export`.");
       const changes = this.#changes;
@@ -276,15 +299,15 @@ export class Saves {
       const isUrgent = isRequired || kind === "last";
       if (formats.includes("rdb")) this.#isFlushed = false;
       const parts = { ...this.#parts, formats, signal, isUrgent, isRequired, isStale };
-      const bytes = await (kind === "last" ? saveLast(parts) : save(parts));
-      if (!isStale()) await ledger.cover(formats);
-      if (!ledger.isDetached) await ledger.passMilestone();
+      const bytes = await this.#write(kind, { ...parts, ownFiles: this.#ownFiles });
+      await returning?.complete();
       const elapsedMs = Date.now() - this.#beganAtMs;
       const seconds = Math.round(elapsedMs / 1_000);
       const saved = { status: "ok", seconds, changes, savedAtMs: Date.now() };
       for (const it of histories) Object.assign(it, saved, { count: it.count + 1 });
       if (formats.includes("rdb")) this.#parts.server.transfers.forgetLast();
       this.#retry = { atMs: 0, pauseMs: RETRY_MS.first };
+      if (bytes === undefined) return undefined;
       logger.info("redis.files_saved", { formats: formats.join(), bytes, elapsedMs });
       return undefined;
     } catch (error) {
@@ -298,6 +321,21 @@ export class Saves {
       return reason;
     } finally {
       this.#queue.shift();
+    }
+  }
+
+  /** Resolves to the size of a file, or to undefined if the save has a new name. */
+  async #write(kind: Kind, parts: SaveParts): Promise<number | undefined> {
+    const { ledger, rescue } = this.#parts;
+    try {
+      const bytes = await (kind === "last" ? saveLast(parts) : save(parts));
+      if (!parts.isStale()) await ledger.cover(parts.formats);
+      if (!ledger.isDetached) await ledger.passMilestone();
+      return bytes;
+    } catch (error) {
+      if (!(error instanceof RestoreInPlace) || rescue === undefined) throw error;
+      await rescue.save();
+      return undefined;
     }
   }
 

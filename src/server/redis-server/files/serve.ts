@@ -54,7 +54,8 @@ import { FileWatch, LOOK_EVERY_MS } from "./watch.ts";
 
 const SAVE_AND_RESTART =
   "kvnode's memory may be the only copy of the data, so first run SAVE. Once that has succeeded, " +
-  "restart kvnode, which then loads that save.";
+  "restart kvnode, which then loads that save. If you have replaced Redis's files too, it loads " +
+  "those instead, and the event storage.rescued in the log names the save.";
 
 /** Throws CommandError if the node can't start, or if the files lack writes when it has stopped. */
 export async function serveWithFiles(
@@ -81,7 +82,9 @@ export async function serveWithFiles(
   }
   if (isMember) {
     const member = await prepareMember(files, input).catch(refuse);
-    return await serveGroupNode(input, member);
+    const isInDir = configured.dataDirectory === join(files.directory, DATA_FOLDER);
+    const rescueDirectory = isInDir ? files.directory : undefined;
+    return await serveGroupNode(input, { ...member, rescueDirectory });
   }
   try {
     const parts = { files, values, logger, stack, refuse, signal: () => signal };
@@ -165,12 +168,18 @@ class NodeWithFiles implements Extension {
     return isSaved ? undefined : "kvnode was stopped during its start; start and stop it again.";
   }
 
+  get rescueDirectory(): string {
+    return this.#parts.files.directory;
+  }
+
   get unixClock() {
     return { savedOriginMs: this.#parts.start.ledger.contents.originMs };
   }
 
   readonly origin = () => this.#parts.start.ledger.contents;
   readonly adviceOnLoss = () => (this.#saves?.hasJoinedGroup ? undefined : SAVE_AND_RESTART);
+  readonly rescueFormat = () => this.#saves?.rescueFormat;
+  readonly wantsRescue = () => this.#saves?.wantsRescue ?? false;
   readonly wrote: Extension["wrote"] = (...request) => this.#saves?.wrote(...request);
   readonly redis = {
     persistence: () => ({ ...this.#saves?.info, ...this.#syncs.info }),

@@ -1,6 +1,7 @@
 /** What operators do to the files of a storage that is open. */
 import { describe, expect, spyOn, test } from "bun:test";
 import { execSync } from "node:child_process";
+import * as fs from "node:fs";
 import { mkdirSync, readdirSync, readFileSync, statSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { YoungGarbage } from "#base/memory/young-garbage.ts";
@@ -22,6 +23,12 @@ import { changeOf, entriesOf } from "./storage-model.ts";
 const newDirectory = temporaryDirectories(FAST_ROOT);
 const write = (key: string) => [changeOf([{ key, value: "1", epoch: 1, sequence: 1 }])];
 const keysIn = (directory: string) => keptIn(directory)[0]?.entries.map(({ key }) => key);
+
+function failing(syscall: "statSync" | "openSync", code: string) {
+  return spyOn(fs, syscall).mockImplementation(() => {
+    throw Object.assign(new Error(code), { code, syscall });
+  });
+}
 
 function contentsOf(directory: string) {
   const hash = (name: string) => Bun.hash(readFileSync(join(directory, name)));
@@ -85,6 +92,27 @@ describe.if(hasLog())("a storage whose files are lost", () => {
     expect(message).toEndWith(" Advice.");
     expect(() => node.storage.commit(write("e"))).toThrow(message);
     expect(node.reasons("error", "storage.files_lost")).toEqual([`${message}`]);
+  });
+
+  test.each(["EACCES", "EIO", "ENOMEM"])(
+    "refuses commits while a check fails with %s",
+    async (code) => {
+      using node = await start();
+      {
+        using _ = failing("statSync", code);
+        expect(node.check()).toStartWith(join(node.data, `kvnode.db can't be checked (${code})`));
+        expect(() => node.storage.commit(write("refused"))).toThrow(FilesLost);
+      }
+      node.storage.commit(write("d"));
+      node.storage.close();
+      expect(keysIn(node.data)).toEqual(["a", "b", "c", "d"]);
+    },
+  );
+
+  test("notices that a snapshot of hard links has replaced its directory", async () => {
+    using node = await start();
+    node.run("mkdir snapshot && ln data/* snapshot && mv data away && mv snapshot data");
+    expect(node.check()).toStartWith(`${node.data} was replaced`);
   });
 
   test("notices that a symbolic link has a new target", async () => {
@@ -196,6 +224,16 @@ describe("a snapshot file in use", () => {
     expect(node.check()).toBeUndefined();
   });
 
+  test("stops commits while no descriptor is free to read it", async () => {
+    using node = await startWithFile();
+    {
+      using _ = failing("openSync", "EMFILE");
+      expect(node.check()).toContain("can't be checked (EMFILE)");
+    }
+    node.storage.commit(write("d"));
+    expect(node.check()).toBeUndefined();
+  });
+
   test("is neither written nor removed in a directory that has replaced its own", async () => {
     using node = await startWithFile();
     node.run("cp -Rp data copy && mv data away && mv copy data");
@@ -222,6 +260,17 @@ test("a controller notices a restored directory, and leaves it unchanged", () =>
   expect(() => store.commit(change)).toThrow(FilesLost);
   store.close();
   expect(contentsOf(directory)).toEqual(before);
+});
+
+test("a controller reports a loss while it can't check its files", () => {
+  const store = openControllerStore({ directory: newDirectory(), nodeId: "controller" });
+  {
+    using _ = failing("statSync", "EACCES");
+    expect(store.findLoss()?.message).toContain("can't be checked (EACCES)");
+  }
+  expect(store.findLoss()).toBeUndefined();
+  store.commit([{ kind: "worker", id: "w", value: 1 }]);
+  store.close();
 });
 
 describe("no loss is reported", () => {

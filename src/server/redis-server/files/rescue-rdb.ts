@@ -1,0 +1,54 @@
+/** The rescue of a single node: an RDB file, which the operator can put in place of Redis's. */
+import { dirname } from "node:path";
+import { DATA_FOLDER } from "#base/process/data-names.ts";
+import { shellWord } from "#base/text/words.ts";
+import { StorageError } from "#core/contracts/interfaces/storage.ts";
+import { savedOriginOf } from "#core/engine/wall-clock.ts";
+import { Snapshot } from "../../redis-files/snapshot.ts";
+import type { RescueFormat } from "../../serving/rescue.ts";
+import type { FileSettings } from "../file-settings.ts";
+import { stamped } from "./disk.ts";
+import { NoRoomError, SaveError } from "./errors.ts";
+import type { SavesParts } from "./saves.ts";
+import { writeSnapshot } from "./write-snapshot.ts";
+
+export function rescueAsRdb(parts: SavesParts): RescueFormat {
+  return {
+    suffix: ".rdb",
+    write: (path) => write(path, parts),
+    howToLoad: (path) =>
+      "A start does not load that file. To serve its data, stop kvnode, and run " +
+      `\`${commandToLoad(parts.files, path)}\`.`,
+  };
+}
+
+async function write(path: string, parts: SavesParts): Promise<void> {
+  using snapshot = new Snapshot(parts.node.group.replica, savedOriginOf(parts.clocks));
+  try {
+    await writeSnapshot(snapshot, [path], {
+      ...parts,
+      ...parts.ledger.contents,
+      files: { ...parts.files, directory: dirname(path) },
+      auxiliary: {},
+      signal: new AbortController().signal,
+      isUrgent: true,
+      // A node that stores no write needs no reserve.
+      isRequired: true,
+    });
+  } catch (error) {
+    if (!(error instanceof SaveError)) throw error;
+    throw new StorageError(error instanceof NoRoomError ? "the disk is full" : error.message);
+  }
+}
+
+/** It sets aside whatever a start would prefer, which may be the only copy of a backup. */
+function commandToLoad(files: FileSettings, path: string): string {
+  const { directory, dbFilename, appendDirname, appendFilename } = files;
+  const names = [dbFilename, appendDirname, appendFilename, DATA_FOLDER].map(shellWord).join(" ");
+  const aside = stamped("kvnode-aside-");
+  return (
+    `mkdir -p ${shellWord(directory)} && cd ${shellWord(directory)} && mkdir -m 750 ${aside} && ` +
+    `for it in ${names}; do [ ! -e "$it" ] || mv "$it" ${aside}; done && ` +
+    `cp -p ${shellWord(path)} ${shellWord(dbFilename)}`
+  );
+}
