@@ -12,12 +12,16 @@ import {
   launch,
   runShell,
   type Server,
+  type ServerOptions,
   start,
 } from "../../../support/processes/beside-files.ts";
 import { REFERENCES } from "../../../support/processes/references.ts";
 import type { SeededSequence } from "../../../support/runner/sequences.ts";
 import { waitUntil } from "../../../support/runner/wait-until.ts";
+import { disturb } from "./disturbances.ts";
 import { allowedAtStart, type Configuration, type LastRun, persists } from "./expectation.ts";
+import { Subject } from "./subject.ts";
+import type { User } from "./users.ts";
 import {
   AOF,
   contentsOf,
@@ -55,6 +59,7 @@ export class Sequence implements SeededSequence {
   readonly #newDirectory: () => string;
   readonly #directories: Pair<string>;
   readonly #backups: Backup[] = [];
+  readonly #user: User;
   #config: Configuration;
   #last: LastRun | undefined;
   #isSettled = false;
@@ -64,11 +69,13 @@ export class Sequence implements SeededSequence {
   /** The RDB file that the operator has put beside the running subject, and the one before it. */
   #replaced: { readonly put: string | undefined; readonly own: string | undefined } | undefined;
 
-  constructor(seed: number, newDirectory: () => string) {
+  constructor(seed: number, newDirectory: () => string, users: readonly User[]) {
     this.#random = createSeededRandom(seed);
     this.#newDirectory = newDirectory;
     this.#directories = { oracle: newDirectory(), subject: newDirectory() };
     this.#config = this.#anyConfiguration();
+    this.#user = this.#pick(users);
+    this.steps.push(`kvnode runs as ${this.#user.name}`);
   }
 
   async run(): Promise<void> {
@@ -93,8 +100,11 @@ export class Sequence implements SeededSequence {
       await this.#use({ oracle, subject });
       if (this.#pick([true, false, false, false, false])) await this.#archive();
     }
-    if (this.#pick([true, false, false, false])) this.#restoreWhileRunning();
-    await this.#end({ oracle, subject });
+    const mayDisturb = this.#isKvnode && persists(this.#config);
+    const ending = this.#pick(["restore", "disturb", "plain", "plain"]);
+    if (ending === "restore") this.#restoreWhileRunning();
+    if (ending === "disturb" && mayDisturb) await this.#disturb({ oracle, subject });
+    else await this.#end({ oracle, subject });
     for (let left = this.#pick([0, 1, 2, 3]); left > 0; left--) this.#operate();
   }
 
@@ -165,7 +175,7 @@ export class Sequence implements SeededSequence {
       await server?.stop("SIGKILL");
       for (const side of SIDES) this.#undo(side, before);
       const expected = await choose();
-      const options = this.#isKvnode ? {} : REDIS;
+      const options = this.#isKvnode ? this.#asUser() : REDIS;
       server = await start(this.#directories.subject, flagsOf(this.#config), options);
       expect(await dataOf(server)).toEqual([...expected]);
       this.steps.push("an advised action works");
@@ -193,11 +203,11 @@ export class Sequence implements SeededSequence {
     const { subject } = this.#directories;
     const config = { appendOnly, hasSaveRules: true };
     const allowed = allowedAtStart(subject, config, this.#last);
-    let server = await this.#tryStart({}, config);
+    let server = await this.#tryStart(this.#asUser(), config);
     if (typeof server === "string") {
       expect(allowed.refuse, server).toBeTrue();
       runShell(choicesIn(server).keep);
-      server = await start(subject, flagsOf(config));
+      server = await start(subject, flagsOf(config), this.#asUser());
     }
     const data = await dataOf(server);
     if (!allowed.load) expect<unknown>(data).toEqual(this.#last?.data);
@@ -209,12 +219,43 @@ export class Sequence implements SeededSequence {
   }
 
   /** Resolves to the server, or to what it said before it exited. */
-  async #tryStart(options = {}, config = this.#config): Promise<Server | string> {
+  async #tryStart(
+    options: ServerOptions = this.#asUser(),
+    config = this.#config,
+  ): Promise<Server | string> {
     const server = launch(this.#directories.subject, flagsOf(config), options);
     let said: string | undefined;
     void server.finished.then(({ stdout, stderr }) => (said = stderr || stdout));
     await waitUntil(() => said !== undefined || server.stdout().includes("Ready to accept"));
     return said ?? server;
+  }
+
+  /** Gives kvnode's user the files that the operator and Redis have written. */
+  #asUser(): ServerOptions {
+    this.#user.own(this.#directories.subject);
+    return this.#user.launch;
+  }
+
+  /** Redis has no equal of kvnode's data directory, so the oracle continues from kvnode's files. */
+  async #disturb(servers: Pair<Server>): Promise<void> {
+    await servers.oracle.stop("SIGKILL");
+    const { oracle, subject: volume } = this.#directories;
+    await using subject = new Subject({
+      ...{ volume, flags: flagsOf(this.#config), user: this.#user, steps: this.steps },
+      newDirectory: this.#newDirectory,
+      pick: (values) => this.#pick(values),
+    });
+    [subject.server, subject.data] = [servers.subject, await dataOf(servers.subject)];
+    await disturb(subject);
+    await subject.ask("SAVE");
+    await subject.stop();
+    const { appendOnly } = this.#config;
+    // Append-only files that kvnode does not use would differ between the two sides.
+    if (!appendOnly) runShell(`rm -rf ${AOF}`, volume);
+    replaceVolume(oracle, volume);
+    runShell("rm -rf kvnode*", oracle);
+    [this.#hasWritten, this.#savedIn] = [false, this.#configuredFiles()];
+    this.#record(subject.data, "SIGTERM");
   }
 
   /** What Redis makes of the subject's files. */
