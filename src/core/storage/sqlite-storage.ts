@@ -7,7 +7,7 @@
 import { dirname } from "node:path";
 import { FLUSHES_DRIVE, syncDirectory, syncInBackground } from "#base/files/drive.ts";
 import { hasCode, NO_ROOM, tolerating, UNREADABLE } from "#base/tolerate.ts";
-import type { DiskSpace } from "../contracts/interfaces/disk-space.ts";
+import type { DiskSpace, DiskUse } from "../contracts/interfaces/disk-space.ts";
 import {
   type Compacting,
   type FilesLost,
@@ -127,8 +127,7 @@ export class SqliteStorage implements DiskStorage {
   readonly durable = true;
   readonly deferred: DeferredSyncs | undefined;
   readonly space: DiskSpace = {
-    // `findLoss` reports a directory that can't be read.
-    measure: () => this.#aside(() => tolerating(UNREADABLE, () => this.#logged.measure())),
+    measure: () => this.#measure(),
     settling: () => this.#settling(),
   };
   readonly #opened: Opened;
@@ -143,7 +142,7 @@ export class SqliteStorage implements DiskStorage {
   /** Whether the last commit has found the disk full. */
   #isFull = false;
   #damage: unknown;
-  /** A failure outside any commit, such as that of a background sync, until a commit has thrown it. */
+  /** A failure between commits, as of a background sync, until a commit has thrown it. */
   #unreported: unknown;
   /**
    * The connection in which `writeRows` has written rows that are not synced yet. Its failure would
@@ -246,6 +245,15 @@ export class SqliteStorage implements DiskStorage {
 
   noteFailure(error: unknown): void {
     this.#unreported ??= error;
+  }
+
+  /** Undefined while the database is closed, as after a reconnect has failed. */
+  #measure(): DiskUse | undefined {
+    const tables = this.#connection.current?.tables;
+    if (tables === undefined || this.#closed) return undefined;
+    this.#logged.switchTables(tables);
+    // `findLoss` reports a directory that can't be read.
+    return this.#aside(() => tolerating(UNREADABLE, () => this.#logged.measure()));
   }
 
   /** Runs a step that must not throw. If the disk fails, the next commit reports that. */

@@ -72,7 +72,7 @@ export class Rescue {
   warnOfEarlier(): void {
     const { logger, format } = this.#parts;
     for (const place of this.#places()) {
-      for (const name of tolerating(UNREADABLE, () => readdirSync(place)) ?? []) {
+      for (const name of this.#namesIn(place)) {
         const [, node, suffix, draft] = NAME.exec(name) ?? [];
         if (node === undefined || (node !== this.#name && place !== this.#directory)) continue;
         const file = join(place, name);
@@ -85,6 +85,15 @@ export class Rescue {
         logger.warn("storage.rescue_found", { file, reason: reason.trim() });
       }
     }
+  }
+
+  /** The directory above the node's own may be another user's, or on another disk. */
+  #namesIn(place: string): string[] {
+    const warn = (error: unknown) => {
+      const reason = `${place} may hold rescued data, but can't be read (${causeOf(error)}).`;
+      this.#parts.logger.warn("storage.rescue_found", { file: place, reason });
+    };
+    return despiteFailingDisk(() => tolerating(UNREADABLE, () => readdirSync(place)), warn) ?? [];
   }
 
   /** Checks the files, and returns their loss. Call it regularly. */

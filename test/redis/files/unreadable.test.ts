@@ -53,7 +53,7 @@ async function refusalIn(directory: string, flags?: string[]): Promise<string | 
   );
 }
 
-test("a data directory whose files can't be examined is not replaced by an older save", async () => {
+test("a data directory that can't be searched is not replaced by an older save", async () => {
   const directory = await withOldRdb();
   const data = join(directory, "kvnode-data");
   const names = readdirSync(directory);
@@ -68,7 +68,7 @@ test("a data directory whose files can't be examined is not replaced by an older
   expect(await keysAtStart(directory)).toBe("ab");
 });
 
-test("unused append-only files that can't be examined do not bring back an older save", async () => {
+test("unused append-only files that can't be reached bring back no older save", async () => {
   const directory = await withOldRdb();
   using _ = asOwnerOf(directory);
   chmodSync(join(directory, "appendonlydir"), 0o600);

@@ -60,8 +60,8 @@ export function imagePathOf(databasePath: string): string {
 }
 
 /**
- * Removes the memory image that a clean stop has left. One that stays costs only disk space, because
- * an image is never used once the database has changed.
+ * Removes the memory image that a clean stop has left. One that stays costs only disk space,
+ * because an image is never used once the database has changed.
  */
 export function removeImage(databasePath: string): void {
   discard(imagePathOf(databasePath));

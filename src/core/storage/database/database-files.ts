@@ -1,8 +1,9 @@
 /** Watches the database file and the WAL of one connection; see ../LOST-FILES.md. */
+
 import { constants, type Database } from "bun:sqlite";
-import { attempt } from "#base/attempt.ts";
 import { syncFile } from "#base/files/drive.ts";
 import type { FilesLost } from "../../contracts/interfaces/storage.ts";
+import { despiteFailingDisk } from "../disk/disk-error.ts";
 import type { FileInUse, FilesInUse, ReadPart } from "../disk/files-in-use.ts";
 import { NO_STAMP, type Stamp, stampInPage } from "../formats/stamp.ts";
 import { hasFrames, syncWal, walOf } from "./wal.ts";
@@ -12,7 +13,8 @@ export const SQLITE_FCNTL_NULL_IO = 43;
 
 /** Keeps SQLite from removing or truncating the WAL when the connection closes. */
 export function keepWal(connection: Database): void {
-  attempt(() => connection.run("PRAGMA journal_size_limit = -1"));
+  // The pragma can fail with the disk, which must not skip the file control.
+  despiteFailingDisk(() => connection.run("PRAGMA journal_size_limit = -1"));
   connection.fileControl(constants.SQLITE_FCNTL_PERSIST_WAL, 1);
 }
 

@@ -2,12 +2,14 @@
  * The ledger: a data directory's record of which of Redis's files kvnode has loaded or written.
  * Empty flag files, the marks, say whether those files have every write. See ../DESIGN.md.
  */
-import { existsSync, readFileSync } from "node:fs";
+
+import { readFileSync } from "node:fs";
 import { stat } from "node:fs/promises";
 import { basename, join } from "node:path";
 import { attempt } from "#base/attempt.ts";
 import { invariant } from "#base/invariant.ts";
 import { UsageError } from "#base/process/exit-code.ts";
+import { isPresent } from "#base/tolerate.ts";
 import type { FilesLost } from "#core/contracts/interfaces/storage.ts";
 import { MARKS, removeMarks } from "../../serving/marks.ts";
 import { disk, ignoreFullDisk, isDiskFull } from "./disk.ts";
@@ -51,7 +53,7 @@ export class Ledger {
   constructor(directory: string | undefined) {
     this.#directory = directory;
     this.#home = directory;
-    const has = (name: string) => directory !== undefined && existsSync(join(directory, name));
+    const has = (name: string) => directory !== undefined && isPresent(join(directory, name));
     const dialect = basename(process.argv0).startsWith("valkey") ? "valkey" : "redis";
     this.contents = has(LEDGER_FILE)
       ? read(join(directory as string, LEDGER_FILE))
@@ -224,7 +226,7 @@ export class Ledger {
     const others = FORMATS.filter((format) => !formats.includes(format));
     for (const format of others) this.#covering.delete(format);
     const paths = [...others, "nosave" as const].map((name) => join(directory, MARKS[name]));
-    for (const path of paths.filter(existsSync)) await disk.remove(path);
+    for (const path of paths.filter(isPresent)) await disk.remove(path);
     // Sync even if nothing was removed here. An earlier process may have removed a mark file and
     // been killed before it could sync.
     await disk.sync(directory);
@@ -293,12 +295,14 @@ async function overwrite(directory: string, contents: Contents, error: unknown):
   await disk.sync(path);
 }
 
+function parseLedger(text: string): Contents {
+  const stored: Contents | OldContents = JSON.parse(text);
+  return stored.version === 1 ? fromOldLedger(stored) : stored;
+}
+
 function read(path: string): Contents {
   const text = readFileSync(path, "utf8");
-  const contents = attempt(() => {
-    const stored: Contents | OldContents = JSON.parse(text);
-    return stored.version === 1 ? fromOldLedger(stored) : stored;
-  });
+  const contents = attempt(() => parseLedger(text));
   if (contents?.version === 2 && [contents.own, contents.complete ?? []].every(Array.isArray)) {
     return contents;
   }

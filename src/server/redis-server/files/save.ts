@@ -1,10 +1,12 @@
 /** One save: the order of its writes, syncs and renames. ../DESIGN.md has each crash point. */
-import { existsSync } from "node:fs";
+
 import { basename, dirname, join, relative } from "node:path";
 import { unlessAborted } from "#base/clock.ts";
 import type { Logger } from "#base/logging/log.ts";
 import { maxOf } from "#base/structures/arrays.ts";
+import { isPresent } from "#base/tolerate.ts";
 import { type Clocks, savedOriginOf } from "#core/engine/wall-clock.ts";
+import { throwIfBug } from "#core/storage/disk/disk-error.ts";
 import { formatManifest } from "../../redis-aof/manifest.ts";
 import { Snapshot } from "../../redis-files/snapshot.ts";
 import { KEPT_SHARE } from "../../serving/rdb/encode-snapshot.ts";
@@ -109,7 +111,7 @@ export async function save(parts: SaveParts): Promise<number> {
   } catch (error) {
     // Remove the temporary files now, because they may have filled the disk. If this cleanup fails,
     // the next save or start repeats it.
-    await settle(files, ledger).catch(() => {});
+    await settle(files, ledger).catch(throwIfBug);
     throw error;
   }
 }
@@ -126,7 +128,7 @@ export async function settle(files: FileSettings, ledger: Ledger): Promise<void>
   const manifest = join(directory, saving.manifest);
   // Make the renames durable first, so that a power failure can't undo them once the old files and
   // checksums are dropped.
-  if (existsSync(dirname(manifest))) await disk.sync(dirname(manifest));
+  if (isPresent(dirname(manifest))) await disk.sync(dirname(manifest));
   await disk.sync(directory);
   const listed = saving.paths.length > 0 ? listedIn(manifest) : undefined;
   for (const path of saving.paths.map((each) => join(directory, each))) {

@@ -1,8 +1,10 @@
 /** Decides when a node writes Redis's files. Saves run one after another. */
+
 import type { Logger } from "#base/logging/log.ts";
 import { FLUSH_KEY } from "#core/entries/flush-marks.ts";
 import type { Write } from "#core/entries/formats/entry.ts";
 import { isInternal, isLibraryKey } from "#core/entries/keys/internal-keys.ts";
+import { throwIfBug } from "#core/storage/disk/disk-error.ts";
 import type { ExtensionParts } from "../../serving/extension.ts";
 import { STARTED_AT_SECONDS } from "../../serving/gauges.ts";
 import type { RescueFormat } from "../../serving/rescue.ts";
@@ -276,7 +278,8 @@ export class Saves {
       );
     const { rdb, aof } = this.#history;
     if (this.hasJoinedGroup) {
-      this.#last = this.#last.then(() => this.#recordMembership()).catch(() => {});
+      // After a failure, each check tries again, and `end` reports it.
+      this.#last = this.#last.then(() => this.#recordMembership()).catch(throwIfBug);
     } else if (isDue(rdb, this.rules)) void this.save("background");
     else if (files.appendOnly && isDue(aof, DEFAULT_SAVE_RULES)) void this.save("rewrite");
   }

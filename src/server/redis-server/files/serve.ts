@@ -92,7 +92,9 @@ export async function serveWithFiles(
     if (failure !== undefined) throw new CommandError(`Redis's files lack writes. ${failure}`);
   } finally {
     // If this fails, the next start repeats the recovery.
-    if (isLocking) await recover(files, logger).catch(() => {});
+    const warn = (error: unknown) =>
+      logger.warn("redis.files_unchecked", { reason: explain(error, files) });
+    if (isLocking) await recover(files, logger).catch(warn);
   }
 }
 

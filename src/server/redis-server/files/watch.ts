@@ -2,11 +2,14 @@
  * Detects when other programs replace or remove Redis's files while a single node runs; see
  * ../DESIGN.md.
  */
+
 import type { Stats } from "node:fs";
 import { readFile, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { attempt } from "#base/attempt.ts";
 import type { Logger } from "#base/logging/log.ts";
+import { hasCode, MISSING, tolerate } from "#base/tolerate.ts";
+import { despiteFailingDisk } from "#core/storage/disk/disk-error.ts";
 import { MANIFEST_BYTES_MAX, pathsIn } from "../../redis-aof/find.ts";
 import { parseManifest } from "../../redis-aof/manifest.ts";
 import type { FileSettings } from "../file-settings.ts";
@@ -71,7 +74,7 @@ export class FileWatch {
       this.#failure = undefined;
     } catch (error) {
       // A file has vanished during this check. The next check handles it as missing.
-      if (isMissing(error)) return;
+      if (hasCode(error, MISSING)) return;
       const reason = explain(error, files);
       if (reason !== this.#failure) logger.warn("redis.files_unchecked", { reason });
       this.#failure = reason;
@@ -150,7 +153,7 @@ export class FileWatch {
     if (files.appendOnly && found?.tail?.isMarked === false && !ledger.covers(format)) {
       ledger.marking?.watch(found.tail, true);
       // If this fails, the next commit tries again and reports the reason.
-      attempt(() => ledger.marking?.markStale());
+      despiteFailingDisk(() => ledger.marking?.markStale());
     }
     return true;
   }
@@ -159,7 +162,7 @@ export class FileWatch {
 /** Lists the files and their metadata. Unlike `locate`, it does not block the event loop. */
 async function list(files: FileSettings, format: Format): Promise<Listing> {
   const paths = await pathsOf(files, format);
-  const stats = await Promise.all(paths.map((path) => stat(path).catch(ignoreMissing)));
+  const stats = await Promise.all(paths.map((path) => stat(path).catch(tolerate(MISSING))));
   return { path: paths.at(-1) as string, stats };
 }
 
@@ -168,8 +171,9 @@ async function pathsOf(files: FileSettings, format: Format): Promise<string[]> {
   if (format === "rdb") return [join(directory, dbFilename)];
   const manifest = manifestOf(files);
   const single = join(directory, appendFilename);
-  const found = await stat(manifest).catch(ignoreMissing);
-  if (found === undefined) return [(await stat(single).catch(ignoreMissing)) ? single : manifest];
+  const found = await stat(manifest).catch(tolerate(MISSING));
+  if (found === undefined)
+    return [(await stat(single).catch(tolerate(MISSING))) ? single : manifest];
   if (!found.isFile() || found.size > MANIFEST_BYTES_MAX) return [manifest];
   const text = await readFile(manifest);
   return [...pathsIn(manifest, attempt(() => parseManifest(text)) ?? []), manifest];
@@ -180,13 +184,4 @@ async function pathsOf(files: FileSettings, format: Format): Promise<string[]> {
  */
 function stampOf({ stats }: Listing): string {
   return stats.map((it) => it && `${it.ino}:${it.size}:${it.mtimeMs}`).join();
-}
-
-function isMissing(error: unknown): boolean {
-  return (error as NodeJS.ErrnoException).code === "ENOENT";
-}
-
-/** Rethrows any error but ENOENT, because other errors do not show that the file is missing. */
-function ignoreMissing(error: unknown): undefined {
-  if (!isMissing(error)) throw error;
 }

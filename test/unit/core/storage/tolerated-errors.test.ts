@@ -1,4 +1,5 @@
 /** Storage goes on only after the errors that src/core/storage/ERRORS.md names. */
+import { Database } from "bun:sqlite";
 import { afterEach, describe, expect, mock, spyOn, test } from "bun:test";
 import * as fs from "node:fs";
 import { join } from "node:path";
@@ -7,6 +8,7 @@ import { InvariantError } from "#base/invariant.ts";
 import { StorageError } from "#core/contracts/interfaces/storage.ts";
 import { openDatabase } from "#core/storage/database/database.ts";
 import { DatabaseFiles } from "#core/storage/database/database-files.ts";
+import { Tables } from "#core/storage/database/tables.ts";
 import { Transactions } from "#core/storage/database/transactions.ts";
 import { snapshotDirectory } from "#core/storage/snapshots/snapshot-directory.ts";
 import { openSqliteStorage } from "#core/storage/sqlite.ts";
@@ -100,7 +102,7 @@ describe("a running node", () => {
     expect(refusalOf(() => removeMarks(directory))).toContain("(EIO)");
   });
 
-  test("leaves a file that it may not remove, and reports a failing disk at the next commit", () => {
+  test("leaves a file that is in use, but reports a failing disk at the next commit", () => {
     using node = running();
     const snapshots = snapshotDirectory(node.directory, node.storage);
     snapshots.write("1", { position: 0, parts: [Buffer.from("x")], synced: false });
@@ -121,6 +123,22 @@ describe("a running node", () => {
     mock.restore();
     expect(refusalOf(node.write)).toContain("is failing (EIO)");
     node.write();
+  });
+
+  test("has no figures for its disk while its database can't be reopened", () => {
+    using node = running();
+    spyOn(Database.prototype, "run").mockImplementation(() => {
+      throw Object.assign(new Error("EIO"), { code: "EIO", syscall: "pwrite" });
+    });
+    const writeRows = () => node.storage.writeRows(0, entriesOf("row", 1));
+    spyOn(Tables.prototype, "transaction").mockImplementationOnce(function (this: Tables) {
+      this.transactions.emptyWal();
+    });
+    for (const work of [writeRows, node.write]) expect(refusalOf(work)).toContain("(EIO)");
+    expect(node.storage.space.measure()).toBeUndefined();
+    mock.restore();
+    node.write();
+    expect(node.storage.space.measure()?.dataBytes).toBeGreaterThan(0);
   });
 
   test.if(hasLog())("logs a failure at its stop", () => {
