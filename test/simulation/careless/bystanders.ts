@@ -20,8 +20,9 @@ export function startBesideGroup(deployment: Deployment, machine: Member): void 
   if (before === undefined || stranger === undefined || !isHarmless(stranger, before, deployment)) {
     return;
   }
-  // A node that leads is a rival, which the group may have to give way to.
-  if (world.pollUntil(() => stranger.leader !== undefined, CONTACT_MS)) return;
+  // A node that leads is a rival, which the group may have to give way to, unless it has split off.
+  if (hasSplitOff(stranger, before)) deployment.wait(CONTACT_MS);
+  else if (world.pollUntil(() => stranger.leader !== undefined, CONTACT_MS)) return;
   const isIntact = () =>
     deployment.leaders.some(({ node: { group }, service }) => {
       return service.readiness().ready && keys.every((key) => group.reads.read(key) !== undefined);
@@ -40,13 +41,23 @@ function healthyGroup({ world, leaders }: Deployment, { address }: Member): Grou
   return world.machines.every(isWell) && !members.includes(address) ? group : undefined;
 }
 
-function isHarmless(stranger: Group, live: Group, { world }: Deployment): boolean {
+/** Whether the node's data says that it has removed all other members of the live group. */
+export function hasSplitOff({ record, roster }: Group, live: Group): boolean {
+  if (record.identity?.groupId !== live.record.identity?.groupId) return false;
+  const others = live.roster.members.filter(({ slot }) => slot !== record.slot);
+  return others.length > 0 && others.every(({ slot }) => isRemoved(roster.recorded, slot));
+}
+
+function isHarmless(stranger: Group, live: Group, deployment: Deployment): boolean {
   const { recorded, removed } = stranger.roster;
-  const isSameGroup = stranger.record.identity?.groupId === live.record.identity?.groupId;
-  // A report of a removal counts, whoever makes it.
-  if (isSameGroup && live.roster.members.some(({ slot }) => isRemoved(recorded, slot)))
-    return false;
   if (removed || (recorded && memberAt(recorded, stranger.record.slot))?.role === "removing")
     return true;
-  return world.parameters.failoverMs !== undefined && live.roster.voterAddresses.length > 1;
+  // A side that has split off may still reveal that the group was restored from copies.
+  const isRestored = live.roster.members.some(
+    ({ address }) => deployment.machineAt(address)?.disk?.isCopy,
+  );
+  if (hasSplitOff(stranger, live) && !isRestored) return true;
+  return (
+    deployment.world.parameters.failoverMs !== undefined && live.roster.voterAddresses.length > 1
+  );
 }

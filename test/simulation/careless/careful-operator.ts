@@ -7,10 +7,11 @@
 import { KvError } from "#base/errors.ts";
 import type { Cause, StatusAnswer } from "#core/contracts/api/status.ts";
 import { explanationOf } from "#core/replication/membership/advice.ts";
-import { addressesOf, groupOf, type Member as Surveyed } from "#server/diagnosis/group.ts";
+import type { Group } from "#server/diagnosis/group.ts";
 import { notesOf } from "#server/diagnosis/group-advice.ts";
 import type { Member } from "../world/member.ts";
 import type { Deployment } from "./deployment.ts";
+import { isReady, statusOf, surveysOf } from "./status.ts";
 
 const LOOK_EVERY_MS = 4_000;
 const LOOKS_MAX = 100;
@@ -39,12 +40,26 @@ export class CarefulOperator {
   /** Returns whether all nodes of the deployment have become ready, and a write has succeeded. */
   repair(): boolean {
     const deployment = this.#deployment;
+    const works = () => deployment.leaders.some((leader) => deployment.write(leader));
+    return this.#follow(
+      () => this.#steps(),
+      () => deployment.listed.every(isReady) && works(),
+    );
+  }
+
+  /** Like `repair`, but only with the advice that keeps the data of the running nodes. */
+  resume(isDone: () => boolean): boolean {
+    const isPlainPromotion = (command: string) => / promote (?!.*--force)/.test(command);
+    const promotions = () => commandsOf(surveysOf(this.#deployment)).filter(isPlainPromotion);
+    return this.#follow(() => promotions().flatMap((command) => this.#toRun(command)), isDone);
+  }
+
+  #follow(advice: () => Step[], isDone: () => boolean): boolean {
+    const deployment = this.#deployment;
     const { world } = deployment;
-    const isReady = ({ process }: Member) => process?.service.readiness().ready === true;
     for (let look = 0; look < LOOKS_MAX && world.violation === undefined; look++) {
-      const works = () => deployment.leaders.some((leader) => deployment.write(leader));
-      if (deployment.listed.every(isReady) && works()) return true;
-      const steps = this.#steps();
+      if (isDone()) return true;
+      const steps = advice();
       const advised = this.#advised;
       this.#advised = new Map(steps.map(({ name }) => [name, (advised.get(name) ?? 0) + 1]));
       const looksOf = ({ name }: Step) => this.#advised.get(name) ?? 0;
@@ -67,49 +82,20 @@ export class CarefulOperator {
     const { world } = this.#deployment;
     const statuses = world.machines.flatMap((machine) => statusOf(machine) ?? []);
     const causes = [...statuses.flatMap(({ cause }) => cause ?? []), ...this.#refusals];
-    const groups = this.#surveys();
+    const groups = surveysOf(this.#deployment);
     const silent = groups.flatMap(({ members }) => members).filter(({ status }) => !status);
     const awaited = [
       ...causes.flatMap(({ waitsFor = [] }) => waitsFor),
       ...silent.map((one) => one.address),
     ];
-    const commands = groups.flatMap((group) => notesOf(group, {}).flatMap((note) => note.commands));
     return [
       ...awaited.flatMap((address) => this.#toStart(address)),
       ...world.machines.flatMap((machine) => this.#toRescue(machine)),
       ...statuses.flatMap((status) => this.#toAdd(status)),
       ...causes.flatMap((cause) => this.#toEmpty(cause)),
       ...statuses.flatMap(rejectedBy).flatMap((cause) => this.#toEmpty(cause)),
-      ...commands.flatMap((command) => this.#toRun(command)),
+      ...commandsOf(groups).flatMap((command) => this.#toRun(command)),
     ];
-  }
-
-  /** What `kvnode status` says now, for the report of a violation. */
-  notes(): string[] {
-    const notes = this.#surveys().flatMap((group) => notesOf(group, {}));
-    return [...new Set(notes.map(({ message, commands }) => [message, ...commands].join(" ")))];
-  }
-
-  #surveys() {
-    return this.#deployment.world.machines
-      .filter(({ process }) => process)
-      .map((one) => this.#survey(one));
-  }
-
-  /** What `kvnode status` finds from this node. */
-  #survey(first: Member) {
-    const found = new Map<string, Surveyed>();
-    const addresses = new Set([first.address]);
-    for (const address of addresses) {
-      const member = {
-        address,
-        url: address,
-        status: statusOf(this.#deployment.machineAt(address)),
-      };
-      found.set(address, member);
-      for (const next of addressesOf(member)) addresses.add(next);
-    }
-    return groupOf(found.get(first.address), [...found.values()]);
   }
 
   #toStart(address: string): Step[] {
@@ -149,9 +135,7 @@ export class CarefulOperator {
     const deployment = this.#deployment;
     const take = () => {
       const process = deployment.machineAt(leader)?.process;
-      const outcome =
-        process &&
-        deployment.run(process, ({ members }) => members.add(address, { readOnly: false }));
+      const outcome = process && deployment.add(process, address);
       if (outcome instanceof KvError && outcome.details.empty)
         this.#refusals.push(explanationOf(outcome));
     };
@@ -205,20 +189,13 @@ export class CarefulOperator {
   }
 }
 
+function commandsOf(groups: readonly Group[]): string[] {
+  return groups.flatMap((group) => notesOf(group, {}).flatMap((note) => note.commands));
+}
+
 /** A leader's reason for rejecting a member includes the command that saves that member's data. */
 function rejectedBy({ refusals = {} }: StatusAnswer): Cause[] {
   return Object.entries(refusals)
     .filter(([address, reason]) => reason.includes(`backup --stale --node ${address} `))
     .map(([address]) => ({ backUp: address, empty: address }));
-}
-
-export function statusOf(machine: Member | undefined): StatusAnswer | undefined {
-  if (machine?.process === undefined) return undefined;
-  const { service } = machine.process;
-  const readiness = service.readiness();
-  const why = readiness.ready
-    ? { reason: null }
-    : { reason: readiness.reason, cause: readiness.cause };
-  const shown = { address: machine.address, minDelay: "0ms", maxDelay: "0ms" };
-  return { ...service.status(), ...shown, ready: readiness.ready, ...why };
 }

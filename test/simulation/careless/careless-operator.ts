@@ -2,22 +2,19 @@
 
 import type { Random } from "#base/random.ts";
 import { EPOCHS_KEPT } from "#core/contracts/protocol/group-record.ts";
-import { routesBetween } from "#playground/simulation/cuts.ts";
 import { between, chance, logUniform, pick } from "../draw.ts";
 import { SPREAD_MS } from "../rollback/restores.ts";
 import type { InspectedDisk } from "../world/inspected-disk.ts";
 import type { Member } from "../world/member.ts";
 import { startBesideGroup } from "./bystanders.ts";
-import type { Deployment } from "./deployment.ts";
+import { copyOf, type Deployment, PATIENCE_MS } from "./deployment.ts";
+import { splittingActs } from "./splits.ts";
 
 /** The volumes of a deployment at one moment. */
 interface Snapshot {
   readonly size: number;
   readonly volumes: readonly InspectedDisk[];
 }
-
-/** How long the operator waits for a group to elect a leader, or to add a member. */
-const PATIENCE_MS = 8_000;
 
 /** These acts are more frequent in every run, because they leave old volumes behind. */
 const USUAL_ACTS = ["scales up", "scales up", "scales down", "scales down", "restores a snapshot"];
@@ -28,7 +25,6 @@ export class CarelessOperator {
   readonly #deployment: Deployment;
   readonly #random: Random;
   readonly #snapshots: Snapshot[] = [];
-  readonly #heals: (() => void)[] = [];
   readonly #acts: Record<string, () => void> = {
     "takes a snapshot": () => this.#takeSnapshot(),
     "restores a snapshot": () => this.#restoreSnapshot(),
@@ -41,8 +37,8 @@ export class CarelessOperator {
     "stops nodes": () => this.#stopSome(),
     "starts a node": () => this.#startOne(),
     "restarts the leader": () => this.#elect(),
-    "cuts links": () => this.#cut(this.#some(this.#deployment.world.machines)),
-    "repairs the links": () => this.heal(),
+    "cuts links": () => this.#deployment.cut(this.#some(this.#deployment.world.machines)),
+    "repairs the links": () => this.#deployment.heal(),
     "fills a disk": () => this.#fillDisk(),
   };
 
@@ -55,32 +51,25 @@ export class CarelessOperator {
     const random = this.#random;
     const deployment = this.#deployment;
     const { world } = deployment;
+    // Splits last long and stop many nodes, so every other run leaves the other acts undisturbed.
+    const splits = world.parameters.seed % 2 === 0 ? splittingActs(deployment, random) : {};
+    const acts = { ...this.#acts, ...splits };
     // Each run favors a few acts, so that they also occur in long combinations.
-    const all = Object.keys(this.#acts);
+    const all = Object.keys(acts);
     const favored = all.filter(() => chance(random, 0.35));
     const names = [...all, ...favored, ...favored, ...favored, ...USUAL_ACTS];
-    this.#writeEverywhere();
+    names.push(...Object.keys(splits), ...Object.keys(splits));
+    deployment.writeEverywhere();
     this.#takeSnapshot();
     for (let left = between(random, 3, 14); left > 0 && !world.violation; left--) {
       const name = pick(random, names);
       world.trace.log(`OPERATOR ${name}`);
-      this.#acts[name]?.();
+      acts[name]?.();
       this.count += 1;
       deployment.wait(logUniform(random, 500, PATIENCE_MS));
-      this.#writeEverywhere();
+      deployment.writeEverywhere();
     }
     if (chance(random, 0.6)) this.#startForgotten();
-  }
-
-  heal(): void {
-    for (const heal of this.#heals.splice(0)) heal();
-  }
-
-  /** Writes at every node that leads, and waits until the nodes know of the commit. */
-  #writeEverywhere(): void {
-    const deployment = this.#deployment;
-    for (const leader of deployment.leaders) deployment.write(leader);
-    deployment.wait(SPREAD_MS);
   }
 
   #takeSnapshot(): void {
@@ -95,7 +84,7 @@ export class CarelessOperator {
     this.#stopAll();
     deployment.size = size;
     const restored = chance(this.#random, 0.7) ? deployment.listed : this.#some(deployment.listed);
-    for (const machine of restored) this.#mount(machine, copyOf(volumes[machine.slot]));
+    for (const machine of restored) deployment.mount(machine, copyOf(volumes[machine.slot]));
     for (const machine of deployment.listed) deployment.start(machine);
   }
 
@@ -106,7 +95,7 @@ export class CarelessOperator {
     const { volumes } = pick(random, this.#snapshots);
     const sources = [volumes[machine.slot], pick(random, volumes), pick(random, machines).disk];
     const source = sources[between(random, 0, sources.length)];
-    this.#mount(machine, source && copyOf(source));
+    this.#deployment.mount(machine, source && copyOf(source));
     startBesideGroup(this.#deployment, machine);
   }
 
@@ -129,7 +118,7 @@ export class CarelessOperator {
       startBesideGroup(deployment, machine);
       const [leader] = deployment.leaders;
       if (leader === undefined || deployment.autoJoin) continue;
-      deployment.run(leader, ({ members }) => members.add(machine.address, { readOnly: false }));
+      deployment.add(leader, machine.address);
       deployment.wait(PATIENCE_MS / 4);
     }
   }
@@ -143,7 +132,7 @@ export class CarelessOperator {
     for (const machine of surplus) {
       if (chance(this.#random, 0.3)) machine.kill("process");
       const [leader] = deployment.leaders;
-      if (leader) deployment.run(leader, ({ members }) => members.remove(machine.address));
+      if (leader) deployment.remove(leader, machine.address);
       deployment.wait(SPREAD_MS);
       machine.kill("process");
     }
@@ -155,10 +144,10 @@ export class CarelessOperator {
     this.#stopAll();
     if (chance(this.#random, 0.4)) deployment.size = between(this.#random, 1, deployment.size);
     const erased = deployment.listed.slice(0, between(this.#random, 1, 2 * deployment.size));
-    for (const machine of erased) this.#mount(machine, undefined);
+    for (const machine of erased) deployment.mount(machine, undefined);
     for (const machine of erased) deployment.start(machine);
     deployment.wait(PATIENCE_MS);
-    this.#writeEverywhere();
+    deployment.writeEverywhere();
     for (const machine of deployment.listed) deployment.start(machine);
   }
 
@@ -168,17 +157,15 @@ export class CarelessOperator {
     const deployment = this.#deployment;
     const survivor = pick(random, deployment.listed);
     const others = deployment.listed.filter((machine) => machine !== survivor);
-    this.#cut([survivor]);
+    deployment.cut([survivor]);
     for (const leader of deployment.leaders) deployment.write(leader);
     for (const machine of others) machine.kill("process");
     const { process } = survivor;
     if (process === undefined) return;
-    deployment.run(process, (service) => service.promote({ force: true }));
-    deployment.run(process, (service) => service.configure({ writeQuorum: 0 }, { force: true }));
-    for (const { address } of chance(random, 0.7) ? others : []) {
-      deployment.run(process, ({ members }) => members.remove(address));
-    }
-    this.#writeEverywhere();
+    deployment.goAlone(process);
+    for (const { address } of chance(random, 0.7) ? others : [])
+      deployment.remove(process, address);
+    deployment.writeEverywhere();
     if (chance(random, 0.6)) for (const machine of others) deployment.start(machine);
   }
 
@@ -218,13 +205,6 @@ export class CarelessOperator {
     }
   }
 
-  #cut(side: readonly Member[]): void {
-    const { machines, network } = this.#deployment.world;
-    const slots = side.map(({ slot }) => slot);
-    const rest = machines.map(({ slot }) => slot).filter((slot) => !slots.includes(slot));
-    this.#heals.push(network.cuts.cut(routesBetween(slots, rest)));
-  }
-
   /** The volume has no room for a file of lost writes any more, as long as it is used. */
   #fillDisk(): void {
     const { disk } = pick(this.#random, this.#deployment.world.machines);
@@ -235,22 +215,7 @@ export class CarelessOperator {
     for (const machine of this.#deployment.world.machines) machine.kill("process");
   }
 
-  /** Deletes the machine's volume, and gives it this one or an empty one. */
-  #mount(machine: Member, volume: InspectedDisk | undefined): void {
-    machine.kill("process");
-    this.#deployment.copies.excuse(machine, () =>
-      volume ? machine.restoreDisk(volume) : machine.loseDisk(),
-    );
-  }
-
   #some(machines: readonly Member[]): Member[] {
     return machines.filter(() => chance(this.#random, 0.5));
   }
-}
-
-function copyOf(disk: InspectedDisk | undefined): InspectedDisk {
-  const original = disk as InspectedDisk;
-  const copy = original.copy();
-  for (const [name, text] of original.files) copy.files.set(name, text);
-  return copy;
 }

@@ -2,27 +2,36 @@
 
 import { KvError } from "#base/errors.ts";
 import { defaultWriteQuorum } from "#core/contracts/protocol/default-quorum.ts";
+import { routesBetween } from "#playground/simulation/cuts.ts";
 import type { SimulatedProcess } from "#playground/simulation/group-machine.ts";
 import type { GroupService } from "#playground/simulation/group-service.ts";
 import { putAt } from "../../support/in-process/writes.ts";
+import { SPREAD_MS } from "../rollback/restores.ts";
+import type { InspectedDisk } from "../world/inspected-disk.ts";
 import type { Member } from "../world/member.ts";
 import type { World } from "../world/world.ts";
+import { Decisions } from "./decisions.ts";
 import { LastCopies } from "./last-copies.ts";
 
 /** Longer than any command takes to succeed or to be refused. */
 const COMMAND_MS = 20_000;
+/** How long an operator waits for a group to elect a leader, or to add a member. */
+export const PATIENCE_MS = 8_000;
 
 export class Deployment {
   readonly world: World;
   readonly copies: LastCopies;
   /** How many machines MEMBERS lists, like the replicas of a StatefulSet. */
   size: number;
+  readonly #decisions: Decisions;
+  readonly #heals: (() => void)[] = [];
   #writes = 0;
 
   constructor(world: World, size: number) {
     this.world = world;
     this.size = size;
     this.copies = new LastCopies(world);
+    this.#decisions = new Decisions(world);
   }
 
   get autoJoin(): boolean {
@@ -66,6 +75,26 @@ export class Deployment {
     this.start(machine);
   }
 
+  /** Deletes the machine's volume, and gives it this one or an empty one. */
+  mount(machine: Member, volume: InspectedDisk | undefined): void {
+    machine.kill("process");
+    this.copies.excuse(machine, () => (volume ? machine.restoreDisk(volume) : machine.loseDisk()));
+  }
+
+  /** Cuts these machines off from all others. The returned function heals only this cut. */
+  cut(side: readonly Member[]): () => void {
+    const { machines, network } = this.world;
+    const slots = side.map(({ slot }) => slot);
+    const rest = machines.map(({ slot }) => slot).filter((slot) => !slots.includes(slot));
+    const heal = network.cuts.cut(routesBetween(slots, rest));
+    this.#heals.push(heal);
+    return heal;
+  }
+
+  heal(): void {
+    for (const heal of this.#heals.splice(0)) heal();
+  }
+
   wait(ms: number): void {
     this.world.runUntil(() => false, ms);
     this.copies.check();
@@ -92,11 +121,43 @@ export class Deployment {
     return outcome;
   }
 
+  add(leader: SimulatedProcess, address: string): true | KvError | undefined {
+    return this.#decisions.adding(address, () =>
+      this.run(leader, ({ members }) => members.add(address, { readOnly: false })),
+    );
+  }
+
+  remove(leader: SimulatedProcess, address: string): void {
+    this.#decisions.removing(leader.node, address, () =>
+      this.run(leader, ({ members }) => members.remove(address)),
+    );
+  }
+
+  /** Forces the node to lead, and to take writes without any other. */
+  goAlone(process: SimulatedProcess): void {
+    this.run(process, (service) => service.promote({ force: true }));
+    this.run(process, (service) => service.configure({ writeQuorum: 0 }, { force: true }));
+  }
+
+  /** Writes at every node that leads, and waits until the nodes know of the commit. */
+  writeEverywhere(): void {
+    for (const leader of this.leaders) this.write(leader);
+    this.wait(SPREAD_MS);
+  }
+
   /** Writes a new key, and returns whether that was acknowledged. */
   write(process: SimulatedProcess): boolean {
     const key = `written${this.#writes++}`;
     if (this.run(process, (service) => putAt(service, key, "1")) !== true) return false;
     this.copies.acknowledged(key, process.name);
+    this.#decisions.acknowledged(key);
     return true;
   }
+}
+
+export function copyOf(disk: InspectedDisk | undefined): InspectedDisk {
+  const original = disk as InspectedDisk;
+  const copy = original.copy();
+  for (const [name, text] of original.files) copy.files.set(name, text);
+  return copy;
 }

@@ -6,9 +6,10 @@ import { createStream } from "#playground/simulation/draw.ts";
 import { pick } from "../draw.ts";
 import type { Member } from "../world/member.ts";
 import type { World } from "../world/world.ts";
-import { CarefulOperator, statusOf } from "./careful-operator.ts";
+import { CarefulOperator } from "./careful-operator.ts";
 import { CarelessOperator } from "./careless-operator.ts";
 import { Deployment } from "./deployment.ts";
+import { describeAll } from "./status.ts";
 
 const FORMING_MS = 10_000;
 /** A leader dials its members, and stops within ten seconds of hearing of its removal. */
@@ -29,7 +30,7 @@ export function playCareless(world: World): { acts: number; writes: number } {
   const careless = new CarelessOperator(deployment, random);
   careless.work();
   world.trace.log("OPERATOR stops, and all links heal");
-  careless.heal();
+  deployment.heal();
   for (const machine of deployment.listed) deployment.start(machine);
   deployment.wait(CONTACT_MS);
   checkLeaders(deployment, ({ group }) => group.roster.members.map(({ address }) => address));
@@ -39,8 +40,7 @@ export function playCareless(world: World): { acts: number; writes: number } {
   });
   const careful = new CarefulOperator(deployment);
   if (!careful.repair()) {
-    const reasons = [...world.machines.map(describe), ...careful.notes()];
-    world.broken("advice", `the advice has not led to a working group\n${reasons.join("\n")}`);
+    world.broken("advice", `the advice has not led to a working group\n${describeAll(deployment)}`);
   }
   deployment.copies.check();
   return { acts: careless.count, writes: deployment.copies.count };
@@ -71,19 +71,11 @@ function checkLeaders(
       if (one === other || one.storeId !== other.storeId) continue;
       if (!contactsOf(one, other).includes(other.settings.address)) continue;
       if (hasRemoved(one, other) && hasRemoved(other, one)) continue;
-      const all = deployment.world.machines.map(describe).join("\n");
+      const all = describeAll(deployment);
       deployment.world.broken(
         "sides",
         `${name} and ${other.settings.nodeId} both take writes\n${all}`,
       );
     }
   }
-}
-
-function describe(machine: Member): string {
-  const status = statusOf(machine);
-  if (status === undefined) return `${machine.id} is down`;
-  const { role, groupId, epoch, members, reason } = status;
-  const place = `slot ${machine.process?.node.group.record.slot} among ${members.join(" ")}`;
-  return `${machine.id} is ${role} of ${groupId} in epoch ${epoch}, ${place}: ${reason ?? "ready"}`;
 }

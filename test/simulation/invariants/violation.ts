@@ -24,7 +24,10 @@ export const RULES = {
   saved: "an acknowledged write that a rollback has lost is reported and saved",
   only: "neither a node nor its advice destroys the only copy of an acknowledged write",
   founding: "with AUTO_JOIN, no group is created while a node in MEMBERS holds data",
-  bystander: "a removed or leaderless outsider neither stops a group nor replaces its data",
+  bystander:
+    "a removed, leaderless or split-off outsider neither stops a group nor replaces its data",
+  resumes: "a group that was serving does so again, with its data, once the other side is off",
+  decided: "only a person replaces the data of a node that has confirmed writes since its removal",
   sides: "nodes of a group that are in contact have one leader, unless each has removed the other",
   advice: "following the nodes' advice ends in a group that takes writes",
   linearizable: "writes, deletes and linearizable reads are linearizable",
