@@ -61,12 +61,12 @@ async function search(options: SimulateOptions): Promise<number> {
   for (const seed of failingAnyway) {
     console.log(`Seed ${seed} does not count, because it also fails without the injected bug.`);
   }
-  console.log(verdict(options, failure?.seed));
+  console.log(verdict(options, runs, failure?.seed));
   return (failure === undefined) === (options.bug === undefined) ? 0 : 1;
 }
 
-function verdict(options: SimulateOptions, failed: number | undefined): string {
-  const { seed, runs, partitioned, usesSchedules, careless, bug } = options;
+function verdict(options: SimulateOptions, runs: number, failed: number | undefined): string {
+  const { seed, partitioned, usesSchedules, careless, bug } = options;
   if (bug === undefined) {
     const flags = `${partitioned ? " --partitioned" : ""}${usesSchedules ? "" : " --no-schedules"}`;
     const again = `npm run simulate --${careless ? " --careless" : flags} --seed ${failed}`;
