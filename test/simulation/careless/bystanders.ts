@@ -3,7 +3,7 @@
 import { isRemoved, memberAt } from "#core/entries/group/membership.ts";
 import type { Group } from "#core/replication/group/group.ts";
 import type { Member } from "../world/member.ts";
-import type { Deployment } from "./deployment.ts";
+import { type Deployment, keysOf } from "./deployment.ts";
 
 /** The node has dialed every other by then. */
 const CONTACT_MS = 6_000;
@@ -14,7 +14,7 @@ const ELECTION_MS = 10_000;
 export function startBesideGroup(deployment: Deployment, machine: Member): void {
   const { world } = deployment;
   const before = healthyGroup(deployment, machine);
-  const keys = [...(before?.reads.entries() ?? [])].flatMap((entry) => entry?.key ?? []);
+  const keys = before === undefined ? [] : keysOf(before);
   deployment.start(machine);
   const stranger = machine.process?.node.group;
   if (before === undefined || stranger === undefined || !isHarmless(stranger, before, deployment)) {

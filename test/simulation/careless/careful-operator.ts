@@ -1,7 +1,8 @@
 /**
  * An operator who does exactly what the nodes advise, one step at a time. It reads no prose, only
  * fields and commands: each node's `cause` and `refusals`, the details of an error, and the
- * commands of `kvnode status`. It takes a last resort only if that stays advised.
+ * commands of `kvnode status`. It takes a last resort only if that stays advised. Where the advice
+ * offers two sides, it joins the reporter's, unless `keepSide` is called first.
  */
 
 import { KvError } from "#base/errors.ts";
@@ -10,8 +11,8 @@ import { explanationOf } from "#core/replication/membership/advice.ts";
 import type { Group } from "#server/diagnosis/group.ts";
 import { notesOf } from "#server/diagnosis/group-advice.ts";
 import type { Member } from "../world/member.ts";
-import type { Deployment } from "./deployment.ts";
-import { isReady, statusOf, surveysOf } from "./status.ts";
+import { type Deployment, lists } from "./deployment.ts";
+import { isReady, statusesOf, statusOf, surveyOf, surveysOf } from "./status.ts";
 
 const LOOK_EVERY_MS = 4_000;
 const LOOKS_MAX = 100;
@@ -21,17 +22,19 @@ const PATIENCE_LOOKS = 3;
 interface Step {
   readonly name: string;
   readonly isLastResort?: boolean;
+  /** The nodes whose data it replaces. */
+  readonly replaces?: readonly string[];
   take(): void;
 }
 
 export class CarefulOperator {
-  /** How many steps it has taken. */
-  count = 0;
   readonly #deployment: Deployment;
   /** For each step, in how many looks in a row it was advised and not taken. */
   #advised = new Map<string, number>();
   /** The advice in the refusals of this operator's commands. */
   #refusals: Cause[] = [];
+  /** The nodes of the sides that it has decided against. It starts none of them. */
+  readonly #switchedOff = new Set<string>();
 
   constructor(deployment: Deployment) {
     this.#deployment = deployment;
@@ -42,7 +45,7 @@ export class CarefulOperator {
     const deployment = this.#deployment;
     const works = () => deployment.leaders.some((leader) => deployment.write(leader));
     return this.#follow(
-      () => this.#steps(),
+      () => this.#steps(statusesOf(deployment), surveysOf(deployment)),
       () => deployment.listed.every(isReady) && works(),
     );
   }
@@ -51,7 +54,38 @@ export class CarefulOperator {
   resume(isDone: () => boolean): boolean {
     const isPlainPromotion = (command: string) => / promote (?!.*--force)/.test(command);
     const promotions = () => commandsOf(surveysOf(this.#deployment)).filter(isPlainPromotion);
-    return this.#follow(() => promotions().flatMap((command) => this.#toRun(command)), isDone);
+    const steps = () => [
+      ...this.#toRestart(statusesOf(this.#deployment)),
+      ...promotions().flatMap((one) => this.#toRun(one)),
+    ];
+    return this.#follow(steps, isDone);
+  }
+
+  /**
+   * Keeps the data of this node, which has heard of its removal. Returns whether its side has
+   * elected a leader, and removed the other side. `meanwhile` runs after the restarts.
+   */
+  keepSide(machine: Member, meanwhile: () => void): boolean {
+    const deployment = this.#deployment;
+    this.#restart(statusOf(machine)?.cause?.otherSide ?? []);
+    meanwhile();
+    const steps = () => {
+      const group = surveyOf(deployment, machine);
+      const statuses = [group.removed, ...group.members].flatMap((one) => one?.status ?? []);
+      const restarts = this.#toRestart(statuses);
+      if (restarts.length > 0) return restarts;
+      return this.#steps(statuses, [group]).filter(
+        (one) => !one.replaces?.includes(machine.address),
+      );
+    };
+    const removesOthers = () => {
+      const leader = deployment.leaderOf(machine);
+      if (leader?.service.readiness().ready !== true) return false;
+      const listed = () => [...this.#switchedOff].filter((one) => lists(leader.node.group, one));
+      for (const address of listed()) deployment.remove(leader, address);
+      return listed().length === 0;
+    };
+    return this.#follow(steps, removesOthers);
   }
 
   #follow(advice: () => Step[], isDone: () => boolean): boolean {
@@ -70,7 +104,6 @@ export class CarefulOperator {
       if (step !== undefined) {
         world.trace.log(`ADVICE ${step.name}`);
         this.#advised.delete(step.name);
-        this.count += 1;
         step.take();
       }
       deployment.wait(LOOK_EVERY_MS);
@@ -78,24 +111,43 @@ export class CarefulOperator {
     return false;
   }
 
-  #steps(): Step[] {
+  #steps(statuses: readonly StatusAnswer[], groups: readonly Group[]): Step[] {
     const { world } = this.#deployment;
-    const statuses = world.machines.flatMap((machine) => statusOf(machine) ?? []);
     const causes = [...statuses.flatMap(({ cause }) => cause ?? []), ...this.#refusals];
-    const groups = surveysOf(this.#deployment);
     const silent = groups.flatMap(({ members }) => members).filter(({ status }) => !status);
     const awaited = [
       ...causes.flatMap(({ waitsFor = [] }) => waitsFor),
       ...silent.map((one) => one.address),
-    ];
+    ].filter((address) => !this.#switchedOff.has(address));
     return [
       ...awaited.flatMap((address) => this.#toStart(address)),
       ...world.machines.flatMap((machine) => this.#toRescue(machine)),
       ...statuses.flatMap((status) => this.#toAdd(status)),
+      ...statuses.flatMap((status) => this.#toGiveUpOnReporter(status)),
+      ...statuses.flatMap((status) => this.#toJoinIgnored(status)),
       ...causes.flatMap((cause) => this.#toEmpty(cause)),
       ...statuses.flatMap(rejectedBy).flatMap((cause) => this.#toEmpty(cause)),
       ...commandsOf(groups).flatMap((command) => this.#toRun(command)),
     ];
+  }
+
+  #toRestart(statuses: readonly StatusAnswer[]): Step[] {
+    return statuses.flatMap(({ address, cause: { otherSide } = {} }) => {
+      if (otherSide === undefined) return [];
+      return { name: `keep the side of ${address}`, take: () => this.#restart(otherSide) };
+    });
+  }
+
+  /** Switches the other side off, and restarts the nodes that have heard of their removal. */
+  #restart(otherSide: readonly string[]): void {
+    const deployment = this.#deployment;
+    for (const address of otherSide) {
+      this.#switchedOff.add(address);
+      deployment.machineAt(address)?.kill("process");
+    }
+    for (const machine of deployment.world.machines) {
+      if (statusOf(machine)?.cause?.reporter !== undefined) deployment.restart(machine);
+    }
   }
 
   #toStart(address: string): Step[] {
@@ -131,6 +183,27 @@ export class CarefulOperator {
     );
   }
 
+  /** The reporter may have lost its data since. Only a restart, the other choice, then helps. */
+  #toGiveUpOnReporter({ address, cause }: StatusAnswer): Step[] {
+    const deployment = this.#deployment;
+    const machine = deployment.machineAt(address ?? "");
+    const leads = (other: string) => deployment.machineAt(other)?.process?.node.group.leader;
+    if (machine === undefined || cause?.otherSide?.some(leads) !== false) return [];
+    return [
+      { name: `restart ${address}`, isLastResort: true, take: () => deployment.restart(machine) },
+    ];
+  }
+
+  /** A node that ignores a report, and has no working group of its own, can join the reporter. */
+  #toJoinIgnored({ ignoredReports = {}, ready, address }: StatusAnswer): Step[] {
+    const deployment = this.#deployment;
+    if (ready || address === null) return [];
+    return Object.keys(ignoredReports).flatMap((reporter) => {
+      const leader = deployment.leaderOf(deployment.machineAt(reporter))?.node.settings.address;
+      return leader === undefined ? [] : { ...this.#addition(address, leader), isLastResort: true };
+    });
+  }
+
   #addition(address: string, leader: string): Step {
     const deployment = this.#deployment;
     const take = () => {
@@ -139,24 +212,31 @@ export class CarefulOperator {
       if (outcome instanceof KvError && outcome.details.empty)
         this.#refusals.push(explanationOf(outcome));
     };
-    return { name: `add ${address} at ${leader}`, take };
+    return { name: `add ${address} at ${leader}`, replaces: [address], take };
   }
 
   #toEmpty(cause: Cause): Step[] {
     if (cause.empty === undefined) return [];
-    return [{ name: `empty ${cause.empty}`, isLastResort: true, take: () => this.#empty(cause) }];
+    const replaces = this.#emptiedFor(cause).map(({ address }) => address);
+    const take = () => this.#empty(cause);
+    return [{ name: `empty ${cause.empty}`, isLastResort: true, replaces, take }];
   }
 
-  #empty({ backUp = "", empty = "", members }: Cause): void {
-    const deployment = this.#deployment;
-    const [saved, machine] = [deployment.machineAt(backUp), deployment.machineAt(empty)];
-    this.#refusals = this.#refusals.filter((cause) => cause.empty !== empty);
+  #emptiedFor({ empty = "", members }: Cause): Member[] {
+    const machine = this.#deployment.machineAt(empty);
     // The backup fails at a node that is down, and the operator then goes no further.
-    if (machine?.process === undefined) return;
+    if (machine?.process === undefined) return [];
     // The advice of a second group is for all nodes with that group's data.
     const { storeId } = machine.process.node;
     const isAlike = ({ process }: Member) => process?.node.storeId === storeId;
-    const all = members === undefined ? [machine] : deployment.world.machines.filter(isAlike);
+    return members === undefined ? [machine] : this.#deployment.world.machines.filter(isAlike);
+  }
+
+  #empty(cause: Cause): void {
+    const deployment = this.#deployment;
+    const { backUp = "", empty, members } = cause;
+    const [saved, all] = [deployment.machineAt(backUp), this.#emptiedFor(cause)];
+    this.#refusals = this.#refusals.filter((refusal) => refusal.empty !== empty);
     for (const one of saved === undefined ? [] : all) deployment.copies.backUp(one);
     for (const one of all) one.kill("process");
     for (const one of all) {
@@ -185,7 +265,9 @@ export class CarefulOperator {
         deployment.run(process, (service) => service.promote({ force: true }));
       }
     };
-    return [{ name: command, isLastResort: true, take }];
+    // Leaders that lack followers take turns, so this advice stays while its node changes.
+    const step = name === "quorum" ? `quorum ${argument}` : command;
+    return [{ name: step, isLastResort: true, take }];
   }
 }
 

@@ -2,6 +2,7 @@
 
 import { KvError } from "#base/errors.ts";
 import { defaultWriteQuorum } from "#core/contracts/protocol/default-quorum.ts";
+import type { Group } from "#core/replication/group/group.ts";
 import { routesBetween } from "#playground/simulation/cuts.ts";
 import type { SimulatedProcess } from "#playground/simulation/group-machine.ts";
 import type { GroupService } from "#playground/simulation/group-service.ts";
@@ -44,6 +45,12 @@ export class Deployment {
 
   get leaders(): SimulatedProcess[] {
     return this.world.processes.filter(({ node }) => node.group.leader !== undefined);
+  }
+
+  /** The leader to which the node on this machine forwards a command. */
+  leaderOf(machine: Member | undefined): SimulatedProcess | undefined {
+    const { leader } = machine?.process?.service.status() ?? {};
+    return this.leaders.find(({ node }) => node.settings.address === leader);
   }
 
   machineAt(address: string): Member | undefined {
@@ -153,6 +160,14 @@ export class Deployment {
     this.#decisions.acknowledged(key);
     return true;
   }
+}
+
+export function lists({ roster }: Group, address: string): boolean {
+  return roster.members.some((member) => member.address === address);
+}
+
+export function keysOf({ reads }: Group): string[] {
+  return [...reads.entries()].flatMap((entry) => entry?.key ?? []);
 }
 
 export function copyOf(disk: InspectedDisk | undefined): InspectedDisk {

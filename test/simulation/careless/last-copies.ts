@@ -30,6 +30,11 @@ export class LastCopies {
     this.#expected.add(key);
   }
 
+  /** The acknowledged writes that this machine's volume shows as committed. */
+  committedAt({ disk }: Member): string[] {
+    return [...this.#acknowledged.keys()].filter((key) => disk && isCommitted(key, disk));
+  }
+
   /** Does what `kvnode backup --stale` does, and copies the files of lost writes too. */
   backUp({ process, disk }: Member): void {
     for (const entry of process?.node.group.reads.rescue()?.entries ?? []) {
@@ -66,12 +71,16 @@ export class LastCopies {
   #hasCopy(key: string, asCommitted = false): boolean {
     const holds = ({ disk }: Member) => {
       if (disk === undefined) return false;
-      const entry = disk.read(key);
-      const isRow = entry !== undefined && (!asCommitted || entry.sequence <= disk.commitWatermark);
+      const isRow = asCommitted ? isCommitted(key, disk) : disk.read(key) !== undefined;
       return isRow || isInFile(key, disk);
     };
     return this.#backedUp.has(key) || this.#world.machines.some(holds);
   }
+}
+
+function isCommitted(key: string, disk: InspectedDisk): boolean {
+  const entry = disk.read(key);
+  return entry !== undefined && entry.sequence <= disk.commitWatermark;
 }
 
 function isInFile(key: string, { files }: InspectedDisk): boolean {

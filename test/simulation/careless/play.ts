@@ -3,12 +3,13 @@
 import { isRemoved } from "#core/entries/group/membership.ts";
 import type { Node } from "#core/replication/node/node.ts";
 import { createStream } from "#playground/simulation/draw.ts";
-import { pick } from "../draw.ts";
+import { chance, pick } from "../draw.ts";
 import type { Member } from "../world/member.ts";
 import type { World } from "../world/world.ts";
 import { CarefulOperator } from "./careful-operator.ts";
 import { CarelessOperator } from "./careless-operator.ts";
-import { Deployment } from "./deployment.ts";
+import { Deployment, lists } from "./deployment.ts";
+import { preferOwnSide } from "./own-side.ts";
 import { describeAll } from "./status.ts";
 
 const FORMING_MS = 10_000;
@@ -38,8 +39,9 @@ export function playCareless(world: World): { acts: number; writes: number } {
   checkLeaders(deployment, ({ settings }, other) => {
     return other.settings.members?.includes(settings.address) ? (settings.members ?? []) : [];
   });
-  const careful = new CarefulOperator(deployment);
-  if (!careful.repair()) {
+  const preference = createStream(world.parameters.seed, "careful operator");
+  if (chance(preference, 0.5)) preferOwnSide(deployment, preference);
+  if (!new CarefulOperator(deployment).repair()) {
     world.broken("advice", `the advice has not led to a working group\n${describeAll(deployment)}`);
   }
   deployment.copies.check();
@@ -64,13 +66,12 @@ function checkLeaders(
   contactsOf: (leader: Node, other: Node) => readonly string[],
 ): void {
   const writers = deployment.leaders.filter((leader) => deployment.write(leader));
-  const hasRemoved = (one: Node, other: Node) =>
-    isRemoved(one.group.roster.recorded, other.group.record.slot);
   for (const { node: one, name } of writers) {
     for (const { node: other } of writers) {
       if (one === other || one.storeId !== other.storeId) continue;
       if (!contactsOf(one, other).includes(other.settings.address)) continue;
       if (hasRemoved(one, other) && hasRemoved(other, one)) continue;
+      if (mayIgnore(other, one) || (mayIgnore(one, other) && warnsOf(one, other))) continue;
       const all = describeAll(deployment);
       deployment.world.broken(
         "sides",
@@ -78,4 +79,19 @@ function checkLeaders(
       );
     }
   }
+}
+
+function hasRemoved(one: Node, other: Node): boolean {
+  return isRemoved(one.group.roster.recorded, other.group.record.slot);
+}
+
+/** Whether the reporter has removed members of a group that does not list its address. */
+function mayIgnore({ group }: Node, reporter: Node): boolean {
+  const { recorded } = reporter.group.roster;
+  const hasRemovedSome = group.roster.members.some(({ slot }) => isRemoved(recorded, slot));
+  return hasRemovedSome && !lists(group, reporter.settings.address);
+}
+
+function warnsOf({ group }: Node, reporter: Node): boolean {
+  return group.roles.findings.ignoredReports.has(reporter.settings.address);
 }

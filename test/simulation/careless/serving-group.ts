@@ -6,7 +6,7 @@ import { SPREAD_MS } from "../rollback/restores.ts";
 import type { Member } from "../world/member.ts";
 import { hasSplitOff } from "./bystanders.ts";
 import { CarefulOperator } from "./careful-operator.ts";
-import type { Deployment } from "./deployment.ts";
+import { type Deployment, keysOf } from "./deployment.ts";
 import { describeAll, isReady } from "./status.ts";
 
 export class ServingGroup {
@@ -33,7 +33,7 @@ export class ServingGroup {
     this.#deployment = deployment;
     this.#group = group;
     this.#machines = machines;
-    this.#keys = [...group.reads.entries()].flatMap((entry) => entry?.key ?? []);
+    this.#keys = keysOf(group);
   }
 
   /**

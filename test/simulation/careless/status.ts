@@ -1,7 +1,12 @@
 /** What an operator sees of the nodes. */
 
 import type { StatusAnswer } from "#core/contracts/api/status.ts";
-import { addressesOf, groupOf, type Member as Surveyed } from "#server/diagnosis/group.ts";
+import {
+  addressesOf,
+  type Group,
+  groupOf,
+  type Member as Surveyed,
+} from "#server/diagnosis/group.ts";
 import { notesOf } from "#server/diagnosis/group-advice.ts";
 import type { Member } from "../world/member.ts";
 import type { Deployment } from "./deployment.ts";
@@ -21,19 +26,25 @@ export function isReady({ process }: Member): boolean {
   return process?.service.readiness().ready === true;
 }
 
-/** What `kvnode status` finds from each running node. */
-export function surveysOf(deployment: Deployment) {
+export function statusesOf({ world }: Deployment): StatusAnswer[] {
+  return world.machines.flatMap((machine) => statusOf(machine) ?? []);
+}
+
+/** What `kvnode status` finds from this node. */
+export function surveyOf(deployment: Deployment, first: Member): Group {
+  const found = new Map<string, Surveyed>();
+  const addresses = new Set([first.address]);
+  for (const address of addresses) {
+    const member = { address, url: address, status: statusOf(deployment.machineAt(address)) };
+    found.set(address, member);
+    for (const next of addressesOf(member)) addresses.add(next);
+  }
+  return groupOf(found.get(first.address), [...found.values()]);
+}
+
+export function surveysOf(deployment: Deployment): Group[] {
   const running = deployment.world.machines.filter(({ process }) => process);
-  return running.map((first) => {
-    const found = new Map<string, Surveyed>();
-    const addresses = new Set([first.address]);
-    for (const address of addresses) {
-      const member = { address, url: address, status: statusOf(deployment.machineAt(address)) };
-      found.set(address, member);
-      for (const next of addressesOf(member)) addresses.add(next);
-    }
-    return groupOf(found.get(first.address), [...found.values()]);
-  });
+  return running.map((first) => surveyOf(deployment, first));
 }
 
 /** Each node's state and what `kvnode status` says, for the report of a violation. */
