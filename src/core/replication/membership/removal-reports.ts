@@ -99,7 +99,9 @@ export function hasOutlivedRemoval(node: VoteState, group: GroupHistory): boolea
     // The group's history may just be too short to reach back to a node that has been away.
     const seen = group.positions.find(({ incarnation }) => incarnation === node.incarnation);
     const isAsSeen = seen === undefined || seen.syncedEpoch === own.epoch;
-    return isForced || hasRunApart(own, group) || own.epoch > group.epoch || !isAsSeen;
+    // A quorum can be forced in an epoch that both share, and `areForcedApart` can't see that.
+    const hasMissedForce = isForced || (group.forcedEpoch ?? 0) > (own.forcedEpoch ?? 0);
+    return hasMissedForce || hasRunApart(own, group) || own.epoch > group.epoch || !isAsSeen;
   }
   // An ordinary election drops only writes that were never acknowledged. A forced one may drop any.
   const confirmed = isForced ? node.sequence : withKeptData(node).commitWatermark;

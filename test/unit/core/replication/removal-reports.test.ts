@@ -181,6 +181,22 @@ describe("with AUTO_JOIN, a removed node", () => {
     },
   );
 
+  test("keeps its writes long after the old leader has forced only the quorum", async () => {
+    const world = await startDurable(3, AUTO);
+    const { group } = world;
+    const [survivor, old] = [group.leader, [group.follower(0), group.follower(1)]];
+    world.stop(...old);
+    await goAlone(world, survivor, old);
+    await world.elect(EPOCHS_KEPT + 2);
+    world.stop(survivor);
+    for (const member of old) world.restart(member);
+    await group.outcome(putAt((await leaderAmong(world, old)).service, "price", "live"));
+    world.restart(survivor);
+    for (const member of old) world.restart(member);
+    await group.clock.advance(LONG_MS);
+    expect(old.map((member) => world.disk(member).read("price")?.value)).toEqual(["live", "live"]);
+  });
+
   test("keeps writes that it has confirmed under its old leader", async () => {
     const world = await startDurable(3, AUTO);
     const { group } = world;
