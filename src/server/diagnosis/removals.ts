@@ -36,10 +36,16 @@ export function removalWarnings({ members }: Group): Note[] {
  */
 export function choiceOfSides({ members, removed }: Group): Note | undefined {
   const listed = listedVoters(members);
-  const hasVoters = votersOf(members).length > 0;
-  const stopped = [...(removed ? [removed] : []), ...members].filter(
-    ({ address, status }) => status?.cause?.reporter && (!hasVoters || listed.includes(address)),
-  );
+  const voters = votersOf(members);
+  const hasVoters = voters.length > 0;
+  // A reporter that lists the node lacks its vote too, so it can't add it before it has recovered.
+  const isAwaitedByReporter = ({ address, status }: Member) =>
+    voters.some(
+      (one) => one.address === status?.cause?.reporter && one.status.members.includes(address),
+    );
+  const stopped = [...(removed ? [removed] : []), ...members]
+    .filter(({ status }) => status?.cause?.reporter)
+    .filter((node) => !hasVoters || (listed.includes(node.address) && !isAwaitedByReporter(node)));
   // One node without later writes, and without a group, may simply hold the last copy.
   const isAlone = !hasVoters && stopped.length === 1 && !stopped[0]?.status?.cause?.mustChoose;
   if (stopped.length === 0 || isAlone) return undefined;

@@ -48,6 +48,7 @@ test.each<[string, Own, Own[], RegExp]>([
   ["two groups", {}, [DOWN, { groupId: "1" }, { groupId: "2" }], /different groups.*--stale.*c$/],
   ["a wrong directory", AUTOMATIC, [DOWN, MISPLACED, {}], /advice above for http:..b, and run/],
   ["a reported removal", {}, [DOWN, {}, HEARD], /restart http:..c, and run[^:]*$/],
+  ["a reporter that needs the node", {}, [{}, DOWN, HEARD], /promote --node http:..a --force/],
   ["a spare wrong directory", AUTOMATIC, [MISPLACED, {}, {}], /enough nodes are running.*b$/],
 ])("%s", (_, shared, nodes, expected) => {
   expect(adviceFor(shared, ...nodes)).toMatch(expected);
