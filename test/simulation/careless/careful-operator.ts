@@ -226,10 +226,13 @@ export class CarefulOperator {
     const machine = this.#deployment.machineAt(empty);
     // The backup fails at a node that is down, and the operator then goes no further.
     if (machine?.process === undefined) return [];
-    // The advice of a second group is for all nodes with that group's data.
-    const { storeId } = machine.process.node;
-    const isAlike = ({ process }: Member) => process?.node.storeId === storeId;
-    return members === undefined ? [machine] : this.#deployment.world.machines.filter(isAlike);
+    if (members === undefined) return [machine];
+    // The advice of a second group is for all nodes with its data. Two rivals share one store ID.
+    const { storeId, group } = machine.process.node;
+    const isRival = (address: string) => members.includes(address) && !lists(group, address);
+    return this.#deployment.world.machines.filter(
+      (one) => one === machine || (one.process?.node.storeId === storeId && !isRival(one.address)),
+    );
   }
 
   #empty(cause: Cause): void {

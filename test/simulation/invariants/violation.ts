@@ -28,7 +28,7 @@ export const RULES = {
     "a removed, leaderless or split-off outsider neither stops a group nor replaces its data",
   resumes: "a group that was serving does so again, with its data, once the other side is off",
   decided: "only a person replaces the data of a node that has confirmed writes since its removal",
-  sides: "nodes of a group that are in contact have one leader, unless each has removed the other",
+  sides: "nodes of a group that are in contact have one leader, unless both sides may go on",
   advice: "following the nodes' advice ends in a group that takes writes",
   linearizable: "writes, deletes and linearizable reads are linearizable",
   fresh: "a fresh read sees every acknowledged write, and expiry as its leader does",
