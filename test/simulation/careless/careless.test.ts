@@ -8,8 +8,12 @@ import { CARELESS_BUGS } from "../injected-bugs.ts";
 import { runSeed } from "../run.ts";
 
 const SEEDS = Array.from({ length: byTier({ quick: 10, all: 60 }) }, (_, at) => SEED + at);
-/** Seeds that have found faults which only one run in thousands shows. */
+/** Seeds that have found faults which only one run in hundreds or thousands shows. */
 const RARE_SEEDS = [
+  // The old leader forces only its quorum, and then holds more elections than its history covers.
+  72,
+  // A reporter needs the vote of the node that it has stopped.
+  132,
   // A voter of an abandoned history announces a move just after its slot was given out again.
   30_771,
   // A candidate learns that it runs on another member's directory.
@@ -23,10 +27,14 @@ const SEARCHED_MAX = 600;
 /** Each push skips most seeds that do not find the bug. The long tier starts at 1. */
 const FIRST_SEEDS = byTier<Partial<Record<InjectedBug, number>>>({
   all: {
-    "removed-counts": 50,
-    "stranger-stops": 50,
-    "doubt-unsaved": 160,
-    "founds-unasked": 180,
+    "advice-unsaved": 25,
+    "removal-unheard": 40,
+    "unlisted-believed": 44,
+    "restart-unadvised": 44,
+    "stranger-stops": 54,
+    "doubt-unsaved": 167,
+    "founds-unasked": 236,
+    "removed-counts": 469,
   },
   long: {},
 });
