@@ -170,10 +170,14 @@ export async function serveProcess<Link>(options: ServeOptions<Link>): Promise<v
     logger.info("node.stopping", { signal: await stopSignal });
   } finally {
     if (server !== undefined) await endServer(server, connections);
-    for (const store of stores.toReversed()) store.close();
+    try {
+      for (const store of stores.toReversed()) store.close();
+    } finally {
+      // The data in memory must be saved even if its storage has failed to close.
+      await finish?.();
+    }
   }
   logger.flush();
-  await finish?.();
   logger.info("node.stopped");
 }
 

@@ -120,7 +120,7 @@ describe("a restore beside a running node", () => {
     expect(advice).toHaveLength(1);
     runShell(choicesIn(advice.join()).load);
     expect(await node.keysAtNextStart()).toBe("abc");
-    node.run("cmp before/dump.rdb dir/kvnode-aside-*/dump.rdb");
+    node.run("cmp before/dump.rdb dir/kvnode-data-aside-*/dump.rdb");
   });
 
   test("is not hidden by a save if it has only kvnode-data", async () => {

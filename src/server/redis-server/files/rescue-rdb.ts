@@ -44,11 +44,13 @@ async function write(path: string, parts: SavesParts): Promise<void> {
 /** It sets aside whatever a start would prefer, which may be the only copy of a backup. */
 function commandToLoad(files: FileSettings, path: string): string {
   const { directory, dbFilename, appendDirname, appendFilename } = files;
-  const names = [dbFilename, appendDirname, appendFilename, DATA_FOLDER].map(shellWord).join(" ");
-  const aside = stamped("kvnode-aside-");
+  const names = [dbFilename, appendDirname, appendFilename, DATA_FOLDER];
+  const tests = names.map((name) => `-name ${shellWord(name)}`).join(" -o ");
+  // This name shows the start that kvnode has run here, so that it loads even on a tight disk.
+  const aside = stamped(`${DATA_FOLDER}-aside-`);
   return (
-    `mkdir -p ${shellWord(directory)} && cd ${shellWord(directory)} && mkdir -m 750 ${aside} && ` +
-    `for it in ${names}; do [ ! -e "$it" ] || mv "$it" ${aside}; done && ` +
-    `cp -p ${shellWord(path)} ${shellWord(dbFilename)}`
+    `mkdir -p ${shellWord(directory)} && cd ${shellWord(directory)} && mkdir ${aside} && ` +
+    `find . -maxdepth 1 '(' ${tests} ')' -exec mv {} ${aside} ';' && ` +
+    `mv ${shellWord(path)} ${shellWord(dbFilename)}`
   );
 }
