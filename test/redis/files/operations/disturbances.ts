@@ -4,6 +4,7 @@
  */
 import { expect } from "bun:test";
 import { join } from "node:path";
+import { choicesIn } from "../../../support/processes/beside-files.ts";
 import { waitUntil } from "../../../support/runner/wait-until.ts";
 import { RESCUED, type Subject } from "./subject.ts";
 
@@ -119,10 +120,55 @@ async function changeRightsHarmlessly(subject: Subject): Promise<void> {
   await subject.expectData();
 }
 
+async function restoreHardLinks(subject: Subject): Promise<void> {
+  const { volume, pick } = subject.options;
+  const [snapshot, latest] = [newPath(subject), newPath(subject)];
+  const isLive = pick([true, false]);
+  if (!isLive) await subject.stop();
+  else if (subject.isRedisServer) await subject.ask("SAVE");
+  await subject.run(`cp -al ${volume} ${snapshot}`);
+  if (!isLive) await subject.start();
+  await subject.expectData();
+  const saved = subject.data;
+  await subject.write();
+  await subject.stop();
+  await subject.run(`cp -a ${volume} ${latest} && rm -r ${volume} && cp -a ${snapshot} ${volume}`);
+  const refusal = await subject.tryStart();
+  if (refusal === undefined) return await subject.expectData(saved);
+  expect(refusal).toMatch(/link/i);
+  // Without Redis's files, the snapshot has no other copy of its data.
+  const load = subject.isRedisServer ? choicesIn(refusal).load : undefined;
+  await subject.run(load ?? `rm -r ${volume} && mv ${latest} ${volume}`);
+  await subject.start();
+  await subject.expectData(load ? saved : subject.data);
+}
+
+async function moveBehindLink(subject: Subject): Promise<void> {
+  const { folder, options } = subject;
+  const path = options.pick([folder, join(folder, "kvnode.db"), join(folder, "kvnode.db")]);
+  const target = newPath(subject);
+  await subject.stop();
+  await subject.run(`mv ${path} ${target} && ln -s ${target} ${path}`);
+  const refusal = await subject.tryStart();
+  if (refusal === undefined) {
+    await subject.expectData();
+    await subject.write();
+    await subject.stop(options.pick(["SIGTERM", "SIGKILL"] as const));
+    await subject.start();
+    await subject.expectData();
+    await subject.stop();
+  } else expect(refusal).toMatch(/link/i);
+  await subject.run(`rm ${path} && mv ${target} ${path}`);
+  await subject.start();
+  await subject.expectData();
+}
+
 const FOR_ALL: Record<string, Disturbance> = {
   "swap in a backup": swapInBackup,
   "remove the data directory": remove,
   "change rights harmlessly": changeRightsHarmlessly,
+  "restore hard links": restoreHardLinks,
+  "move behind a symbolic link": moveBehindLink,
 };
 const IF_DENIED = { "lock the node out": lockOut, "deny access for a while": denyForAWhile };
 

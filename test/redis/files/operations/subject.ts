@@ -110,7 +110,7 @@ export class Subject implements AsyncDisposable {
   /** Follows that advice with a stopped node, and leaves it running. */
   async loadRescue(advice: string): Promise<void> {
     if (this.isRedisServer) {
-      await this.run(choicesIn(advice.replaceAll('\\"', '"')).load ?? "false");
+      await this.run(choicesIn(advice).load ?? "false");
       return await this.start();
     }
     // The advice says to start on an empty directory, in which the rescued file may stay.
