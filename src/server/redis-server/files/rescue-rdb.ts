@@ -9,10 +9,12 @@ import type { RescueFormat } from "../../serving/rescue.ts";
 import type { FileSettings } from "../file-settings.ts";
 import { stamped } from "./disk.ts";
 import { NoRoomError, SaveError } from "./errors.ts";
-import type { SavesParts } from "./saves.ts";
+import type { SaveParts } from "./save.ts";
 import { writeSnapshot } from "./write-snapshot.ts";
 
-export function rescueAsRdb(parts: SavesParts): RescueFormat {
+type Parts = Pick<SaveParts, "files" | "node" | "garbage" | "values" | "clocks" | "ledger">;
+
+export function rescueAsRdb(parts: Parts): RescueFormat {
   return {
     suffix: ".rdb",
     write: (path) => write(path, parts),
@@ -22,7 +24,7 @@ export function rescueAsRdb(parts: SavesParts): RescueFormat {
   };
 }
 
-async function write(path: string, parts: SavesParts): Promise<void> {
+async function write(path: string, parts: Parts): Promise<void> {
   using snapshot = new Snapshot(parts.node.group.replica, savedOriginOf(parts.clocks));
   try {
     await writeSnapshot(snapshot, [path], {
