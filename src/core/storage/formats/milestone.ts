@@ -1,4 +1,4 @@
-/** The row in which a database counts its saves and clean stops; see ../database/milestone-file.ts. */
+/** The row in which a database counts its milestones; see ../database/milestone-file.ts. */
 import type { Database } from "bun:sqlite";
 import { crc32 } from "node:zlib";
 import { DamagedRow } from "../disk/disk-error.ts";
