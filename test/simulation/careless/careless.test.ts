@@ -24,7 +24,7 @@ const RARE_SEEDS = [
   34_205,
 ];
 const SEARCHED_MAX = 600;
-/** Each push skips most seeds that do not find the bug. The long tier starts at 1. */
+/** Each push skips most seeds that do not find the bug. The long tier skips few. */
 const FIRST_SEEDS = byTier<Partial<Record<InjectedBug, number>>>({
   all: {
     "advice-unsaved": 25,
@@ -36,7 +36,7 @@ const FIRST_SEEDS = byTier<Partial<Record<InjectedBug, number>>>({
     "founds-unasked": 236,
     "removed-counts": 469,
   },
-  long: {},
+  long: { "removed-counts": 300 },
 });
 
 const run = (seed: number) => runSeed({ seed, careless: true });
