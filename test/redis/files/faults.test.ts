@@ -2,7 +2,7 @@
 import { afterEach, describe, expect, mock, spyOn, test } from "bun:test";
 import { closeSync, cpSync, openSync, rmSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { own } from "#base/files/drive.ts";
+import * as drive from "#base/files/drive.ts";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 import { findAppendOnly } from "#server/redis-aof/find.ts";
 import { readAppendOnly } from "#server/redis-aof/read.ts";
@@ -155,12 +155,14 @@ function wordOf(records: readonly object[]): string {
 
 /** The emulation can't be called from other threads, so the syncs of a save run on this one. */
 function mount(volume: EmulatedVolume): Disposable {
-  spyOn(disk, "sync").mockImplementation(async (path) => {
+  const sync = async (path: string) => {
     const handle = openSync(path, "r");
     volume.sync(handle);
     closeSync(handle);
-  });
-  spyOn(own, "syncData").mockImplementation((handle, done) => {
+  };
+  spyOn(disk, "sync").mockImplementation(sync);
+  spyOn(drive, "syncInBackground").mockImplementation(sync);
+  spyOn(drive.own, "syncData").mockImplementation((handle, done) => {
     setImmediate(() => volume.sync(handle) && done(null));
   });
   const restore = interceptSystemCalls(volume);
