@@ -1,7 +1,7 @@
 /** A node that must save or replace its data is killed, or lacks the room. It loses nothing. */
 import { describe, expect, test } from "bun:test";
 import { randomBytes } from "node:crypto";
-import { readdirSync } from "node:fs";
+import { readdirSync, truncateSync } from "node:fs";
 import { join } from "node:path";
 import { runCommands } from "../../support/data/redis-dataset.ts";
 import { canMount, mountSmallDisk, type SmallDisk } from "../../support/faults/small-disk.ts";
@@ -87,13 +87,15 @@ describe.each(CAUSES)("a %s node", (_, outdate) => {
       expect(await filesAfterKill("draft")).toEqual({ drafts: 1, finished: 0 });
       expect(await filesAfterKill("draft")).toEqual({ drafts: 1, finished: 0 });
       expect(await filesAfterKill("0")).toEqual({ drafts: 0, finished: 1 });
-      // The second file shows that the node still had its data.
+      expect(await filesAfterKill("0")).toEqual({ drafts: 0, finished: 1 });
+      // A file that someone has emptied is written again, which shows that the node had its data.
+      truncateSync(join(directoryOf(node), `${namesIn(directoryOf(node), /\.jsonl$/)}`));
       expect(await filesAfterKill(String(lastKill))).toEqual({ drafts: 0, finished: 2 });
 
       fleet.start(node, KVNODE_COMMAND);
       expect(await dataAfterWrite(fleet)).toEqual(like(data, "later", "afterward"));
       const files = savedFilesIn(await statusOf(first, "a separate, empty node"));
-      expect(files).toHaveLength(2);
+      expect(files).toHaveLength(1);
       for (const file of files) expect(await contentsOf(file)).toEqual(like(data));
     },
   );
