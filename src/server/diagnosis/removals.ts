@@ -38,14 +38,15 @@ export function choiceOfSides({ members, removed }: Group): Note | undefined {
   const listed = listedVoters(members);
   const voters = votersOf(members);
   const hasVoters = voters.length > 0;
-  // A reporter that lists the node lacks its vote too, so it can't add it before it has recovered.
-  const isAwaitedByReporter = ({ address, status }: Member) =>
+  // If the reporter's side lists the node, it lacks that vote too, and must recover to add it.
+  const isAwaited = ({ address, status }: Member) =>
     voters.some(
-      (one) => one.address === status?.cause?.reporter && one.status.members.includes(address),
+      (one) =>
+        status?.cause?.otherSide?.includes(one.address) && one.status.members.includes(address),
     );
   const stopped = [...(removed ? [removed] : []), ...members]
     .filter(({ status }) => status?.cause?.reporter)
-    .filter((node) => !hasVoters || (listed.includes(node.address) && !isAwaitedByReporter(node)));
+    .filter((node) => !hasVoters || (listed.includes(node.address) && !isAwaited(node)));
   // One node without later writes, and without a group, may simply hold the last copy.
   const isAlone = !hasVoters && stopped.length === 1 && !stopped[0]?.status?.cause?.mustChoose;
   if (stopped.length === 0 || isAlone) return undefined;

@@ -29,7 +29,10 @@ function adviceFor(shared: Own, ...nodes: readonly Own[]): string | undefined {
 const AUTOMATIC = { automaticFailover: true };
 const DOWN = undefined;
 const ROLLED_BACK = { blank: true, rolledBack: true } as const;
-const HEARD = { removed: true, cause: { reporter: "http://a" } };
+const HEARD = {
+  removed: true,
+  cause: { reporter: "http://d", otherSide: ["http://d", "http://a"] },
+};
 const MISPLACED = { cause: { empty: "its own address" } };
 
 test.each<[string, Own, Own[], RegExp]>([
@@ -48,7 +51,7 @@ test.each<[string, Own, Own[], RegExp]>([
   ["two groups", {}, [DOWN, { groupId: "1" }, { groupId: "2" }], /different groups.*--stale.*c$/],
   ["a wrong directory", AUTOMATIC, [DOWN, MISPLACED, {}], /advice above for http:..b, and run/],
   ["a reported removal", {}, [DOWN, {}, HEARD], /restart http:..c, and run[^:]*$/],
-  ["a reporter that needs the node", {}, [{}, DOWN, HEARD], /promote --node http:..a --force/],
+  ["a side that needs the node", {}, [{}, DOWN, HEARD], /promote --node http:..a --force/],
   ["a spare wrong directory", AUTOMATIC, [MISPLACED, {}, {}], /enough nodes are running.*b$/],
 ])("%s", (_, shared, nodes, expected) => {
   expect(adviceFor(shared, ...nodes)).toMatch(expected);
