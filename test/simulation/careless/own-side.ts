@@ -3,6 +3,7 @@
 import type { Random } from "#base/random.ts";
 import type { SimulatedProcess } from "#playground/simulation/group-machine.ts";
 import { chance, logUniform, pick } from "../draw.ts";
+import type { Member } from "../world/member.ts";
 import { CarefulOperator } from "./careful-operator.ts";
 import { type Deployment, lists, PATIENCE_MS } from "./deployment.ts";
 import { describeAll, statusOf } from "./status.ts";
@@ -10,15 +11,18 @@ import { describeAll, statusOf } from "./status.ts";
 /** That side must serve its data, and go on doing so when the other side is switched on again. */
 export function preferOwnSide(deployment: Deployment, random: Random): void {
   const { world } = deployment;
-  const stopped = deployment.listed.filter((machine) => statusOf(machine)?.cause?.reporter);
+  const stopped = deployment.listed.filter(isSide);
   if (stopped.length === 0) return;
   const machine = pick(random, stopped);
   const { reporter: address = "", otherSide = [] } = statusOf(machine)?.cause ?? {};
   const reporter = deployment.machineAt(address);
   // The advice is for two sides. The leader of a third may rightly ask to empty the node.
-  const isThird = ({ node: { group, settings } }: SimulatedProcess) =>
-    !otherSide.includes(settings.address) && !lists(group, machine.address);
-  if (deployment.leaders.some(isThird)) return;
+  const isThird = ({ node }: SimulatedProcess) => {
+    if (otherSide.includes(node.settings.address) || node.group.empty) return false;
+    if (node.storeId !== machine.process?.node.storeId) return true;
+    return node.group.leader !== undefined && !lists(node.group, machine.address);
+  };
+  if (world.processes.some(isThird)) return;
   const keys = deployment.copies.committedAt(machine);
   const bootReporter = () => {
     if (reporter === undefined || chance(random, 0.7)) return;
@@ -40,4 +44,10 @@ export function preferOwnSide(deployment: Deployment, random: Random): void {
     if (careful.resume(serves)) return;
   }
   world.broken("resumes", `the side of ${machine.id} was not kept\n${describeAll(deployment)}`);
+}
+
+/** A node on another member's volume has no side, and says so after a restart. */
+function isSide(machine: Member): boolean {
+  const isOwn = machine.process?.node.group.roster.own?.address === machine.address;
+  return isOwn && statusOf(machine)?.cause?.reporter !== undefined;
 }
