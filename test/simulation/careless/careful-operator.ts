@@ -10,6 +10,7 @@ import type { Cause, StatusAnswer } from "#core/contracts/api/status.ts";
 import { explanationOf } from "#core/replication/membership/advice.ts";
 import type { Group } from "#server/diagnosis/group.ts";
 import { notesOf } from "#server/diagnosis/group-advice.ts";
+import { votersOf } from "#server/diagnosis/recovery.ts";
 import type { Member } from "../world/member.ts";
 import { type Deployment, lists } from "./deployment.ts";
 import { isReady, statusesOf, statusOf, surveyOf, surveysOf } from "./status.ts";
@@ -65,7 +66,7 @@ export class CarefulOperator {
    * Keeps the data of this node, which has heard of its removal. Returns whether its side has
    * elected a leader, and removed the other side. `meanwhile` runs after the restarts.
    */
-  keepSide(machine: Member, meanwhile: () => void): boolean {
+  keepSide(machine: Member, meanwhile = () => {}): boolean {
     const deployment = this.#deployment;
     this.#restart(statusOf(machine)?.cause?.otherSide ?? []);
     meanwhile();
@@ -183,15 +184,27 @@ export class CarefulOperator {
     );
   }
 
-  /** The reporter may have lost its data since. Only a restart, the other choice, then helps. */
+  /**
+   * The reporter's side has no leader to join, perhaps because it has lost its volumes since. A
+   * restart shows whether it still reports. If none of its nodes could lead, only this side is left.
+   */
   #toGiveUpOnReporter({ address, cause }: StatusAnswer): Step[] {
     const deployment = this.#deployment;
     const machine = deployment.machineAt(address ?? "");
-    const leads = (other: string) => deployment.machineAt(other)?.process?.node.group.leader;
-    if (machine === undefined || cause?.otherSide?.some(leads) !== false) return [];
-    return [
-      { name: `restart ${address}`, isLastResort: true, take: () => deployment.restart(machine) },
-    ];
+    const others = cause?.otherSide?.flatMap((other) => deployment.machineAt(other) ?? []);
+    if (machine === undefined || others === undefined) return [];
+    if (others.some(({ process }) => process?.node.group.leader)) return [];
+    const surveyed = others.map((one) => ({
+      address: one.address,
+      url: one.address,
+      status: statusOf(one),
+    }));
+    const take = () => {
+      if (votersOf(surveyed).length > 0) return deployment.restart(machine);
+      new CarefulOperator(deployment).keepSide(machine);
+      for (const listed of deployment.listed) deployment.start(listed);
+    };
+    return [{ name: `give up on the reporter of ${address}`, isLastResort: true, take }];
   }
 
   /** A node that ignores a report, and has no working group of its own, can join the reporter. */

@@ -1,7 +1,6 @@
 /** Checks the advice for an operator who prefers the side that has heard of its removal. */
 
 import type { Random } from "#base/random.ts";
-import type { SimulatedProcess } from "#playground/simulation/group-machine.ts";
 import { chance, logUniform, pick } from "../draw.ts";
 import type { Member } from "../world/member.ts";
 import { CarefulOperator } from "./careful-operator.ts";
@@ -11,18 +10,20 @@ import { describeAll, statusOf } from "./status.ts";
 /** That side must serve its data, and go on doing so when the other side is switched on again. */
 export function preferOwnSide(deployment: Deployment, random: Random): void {
   const { world } = deployment;
-  const stopped = deployment.listed.filter(isSide);
+  const stopped = deployment.listed.filter((machine) => isSide(machine, deployment));
   if (stopped.length === 0) return;
   const machine = pick(random, stopped);
   const { reporter: address = "", otherSide = [] } = statusOf(machine)?.cause ?? {};
   const reporter = deployment.machineAt(address);
-  // The advice is for two sides. The leader of a third may rightly ask to empty the node.
-  const isThird = ({ node }: SimulatedProcess) => {
-    if (otherSide.includes(node.settings.address) || node.group.empty) return false;
-    if (node.storeId !== machine.process?.node.storeId) return true;
-    return node.group.leader !== undefined && !lists(node.group, machine.address);
+  // The advice is for two sides. A third may rightly ask to empty the node.
+  const groupIdOf = ({ disk }: Member) => disk?.recordOf(0)?.identity?.groupId;
+  const isThird = (other: Member) => {
+    const group = other.process?.node.group;
+    if (otherSide.includes(other.address) || groupIdOf(other) === undefined) return false;
+    const leadsApart = group?.leader !== undefined && !lists(group, machine.address);
+    return leadsApart || groupIdOf(other) !== groupIdOf(machine);
   };
-  if (world.processes.some(isThird)) return;
+  if (world.machines.some(isThird)) return;
   const keys = deployment.copies.committedAt(machine);
   const bootReporter = () => {
     if (reporter === undefined || chance(random, 0.7)) return;
@@ -46,8 +47,11 @@ export function preferOwnSide(deployment: Deployment, random: Random): void {
   world.broken("resumes", `the side of ${machine.id} was not kept\n${describeAll(deployment)}`);
 }
 
-/** A node on another member's volume has no side, and says so after a restart. */
-function isSide(machine: Member): boolean {
-  const isOwn = machine.process?.node.group.roster.own?.address === machine.address;
-  return isOwn && statusOf(machine)?.cause?.reporter !== undefined;
+/** After a restart, a node on another member's volume, or beside a copy of its own, gives way. */
+function isSide(machine: Member, { world }: Deployment): boolean {
+  const { roster, record } = machine.process?.node.group ?? {};
+  const isCopy = (other: Member) =>
+    other !== machine && other.process?.node.group.record.incarnation === record?.incarnation;
+  if (roster?.own?.address !== machine.address || world.machines.some(isCopy)) return false;
+  return statusOf(machine)?.cause?.reporter !== undefined;
 }
