@@ -75,7 +75,7 @@ interface Rescue {
 
 /** What a rescue has to save. */
 interface Contents {
-  /** The end of the file's name, with a hash of the keys and versions of the writes. */
+  /** The end of the file's name, with a hash of the keys, values and versions of the writes. */
   readonly ending: string;
   readonly keys: number;
   readonly libraries: number;
@@ -289,8 +289,9 @@ function* survey(rescue: Rescue): Steps<Contents> {
   for (const { writes, missing } of pagesToSave(rescue)) {
     if (!isFirst) yield 0;
     isFirst = false;
-    for (const { key, epoch, sequence } of writes) {
-      hash ^= BigInt(sha256Prefix(`${epoch} ${sequence} ${key}`));
+    // A group that is restored or created anew uses the same versions again, so values count too.
+    for (const { key, value, epoch, sequence } of writes) {
+      hash ^= BigInt(sha256Prefix(`${epoch} ${sequence} ${key.length} ${key} ${value}`));
     }
     total += missing.length;
     libraries += missing.filter(({ key }) => isLibraryKey(key)).length;

@@ -81,6 +81,26 @@ describe("a node that can't tell which of its writes are lost", () => {
     expect(counts).toEqual([1, 1, 2, 2]);
   });
 
+  test("does not take the file of an earlier group with the same versions for its own", async () => {
+    const files = new Map<string, string>();
+    for (const price of ["7", "8"]) {
+      const world = await startDurable(3);
+      const member = world.group.follower(1);
+      await world.put("price", price);
+      await world.group.clock.advance(1_000);
+      const snapshot = world.disk(member).copy();
+      await world.put("price", "2");
+      await world.elect(EPOCHS_KEPT + 1);
+      await world.group.clock.advance(1_000);
+      world.mount(member, snapshot);
+      for (const [name, text] of files) world.disk(member).files.set(name, text);
+      world.restart(member);
+      await world.untilMembers(3);
+      for (const [name, text] of world.disk(member).files) files.set(name, text);
+    }
+    expect([...files.values()].map((text) => JSON.parse(text).value)).toEqual([7, 8]);
+  });
+
   test("saves all its data if it is older than a forced election", async () => {
     const world = await afterForce({ removes: false });
     world.restart(world.old[0]);
