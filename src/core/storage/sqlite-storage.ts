@@ -88,6 +88,8 @@ export interface DiskStorage extends Required<Omit<RowStorage, "files" | "space"
    * changes before the call returns. If the disk fails, the next commit throws.
    */
   passMilestone(): Promise<void>;
+  /** Like `passMilestone`, for a caller that syncs the directory anyway. `sync` always runs. */
+  passMilestoneAtOnce(sync: () => void): void;
   /**
    * Closes the database, and then calls `whileLocked` before it unlocks the directory, unless files
    * are lost. `isIntact` is true if no damage was found and every step of closing succeeded.
@@ -262,9 +264,9 @@ export class SqliteStorage implements DiskStorage {
   }
 
   async passMilestone(): Promise<void> {
-    if (this.#closed || this.findLoss()) return;
+    const milestone = this.#advanceMilestone();
+    if (milestone === undefined) return;
     try {
-      const milestone = this.#connected().milestones.advance();
       await syncInBackground(dirname(this.#opened.path));
       this.#dueMilestone = milestone;
       if (!this.#closed && !this.findLoss()) this.#recordMilestone();
@@ -272,6 +274,19 @@ export class SqliteStorage implements DiskStorage {
       throwIfBug(error);
       if (!hasCode(error, NO_ROOM)) this.noteFailure(error);
     }
+  }
+
+  passMilestoneAtOnce(sync: () => void): void {
+    const milestone = this.#advanceMilestone();
+    sync();
+    if (milestone === undefined) return;
+    this.#dueMilestone = milestone;
+    this.#aside(() => this.#recordMilestone());
+  }
+
+  #advanceMilestone(): Milestone | undefined {
+    if (this.#closed || this.findLoss()) return undefined;
+    return this.#aside(() => tolerating(NO_ROOM, () => this.#connected().milestones.advance()));
   }
 
   /** Puts the transaction off while it would have to wait for a sync on another thread. */

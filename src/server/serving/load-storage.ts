@@ -67,7 +67,12 @@ export interface NodeStorage
     Partial<
       Pick<
         DiskStorage,
-        "onCheckpointDue" | "checkpointAhead" | "awaitsSync" | "deferred" | "passMilestone"
+        | "onCheckpointDue"
+        | "checkpointAhead"
+        | "awaitsSync"
+        | "deferred"
+        | "passMilestone"
+        | "passMilestoneAtOnce"
       >
     > {
   /**
@@ -110,6 +115,7 @@ export async function loadStorage(options: LoadOptions): Promise<NodeStorage> {
     checkpointAhead: () => storage.checkpointAhead(),
     awaitsSync: () => storage.awaitsSync(),
     passMilestone: () => storage.passMilestone(),
+    passMilestoneAtOnce: (sync) => storage.passMilestoneAtOnce(sync),
     deferred: storage.deferred,
     verifying: () => image.verifying(storage),
     close: (replicas) =>

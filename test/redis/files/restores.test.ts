@@ -1,13 +1,6 @@
 /** The operator's habits that the random sequences in operations/ can't express. */
 import { expect, test } from "bun:test";
-import {
-  appendFileSync,
-  cpSync,
-  readdirSync,
-  readFileSync,
-  statfsSync,
-  writeFileSync,
-} from "node:fs";
+import { appendFileSync, cpSync, readdirSync, statfsSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { canMount, mountSmallDisk, type SmallDisk } from "../../support/faults/small-disk.ts";
 import {
@@ -169,11 +162,7 @@ test("a snapshot of hard links brings back its save, even after a kill", async (
   await using server = await start(directory);
   for (const command of ["SET a good", "SAVE"]) await server.ask(command);
   runShell(`cp -al . ${snapshot}`, directory);
-  const database = join(directory, "kvnode-data/kvnode.db-wal");
-  const before = readFileSync(database);
   await server.ask("SET a damaged");
-  // The database records its milestone in the background.
-  await server.until(() => !readFileSync(database).equals(before));
   await server.stop("SIGKILL");
   expect(await visit(copyOf(snapshot), ["GET a"])).toEqual(["good"]);
   expect(await visit(directory, ["GET a"])).toEqual(["damaged"]);

@@ -12,7 +12,7 @@ import { join } from "node:path";
 import { PRIVATE_FILE } from "#base/files/private.ts";
 import { DATABASE_FILE } from "#base/process/data-names.ts";
 import { shellWord } from "#base/text/words.ts";
-import { removeIfPresent } from "#base/tolerate.ts";
+import { hasCode, MISSING, removeIfPresent } from "#base/tolerate.ts";
 import { damageError } from "../disk/disk-error.ts";
 import type { Milestone } from "../formats/milestone.ts";
 
@@ -54,7 +54,13 @@ export class MilestoneFile {
   /** Returns the next milestone. The database may record it once the directory is synced. */
   advance(): Milestone {
     const next = { ...this.#last, count: this.#last.count + 1 };
-    this.#name(next);
+    try {
+      // Listing the directory would need a descriptor, which a burst of connections may not leave.
+      renameSync(this.#pathOf(this.#last), this.#pathOf(next));
+    } catch (error) {
+      if (!hasCode(error, MISSING)) throw error;
+      this.#name(next);
+    }
     this.#last = next;
     return next;
   }

@@ -30,6 +30,8 @@ export class Ledger {
   checkFiles: () => FilesLost | undefined = () => undefined;
   /** Lets the database record that the ledger and the marks of an earlier copy are outdated. */
   passMilestone: () => Promise<void> | undefined = () => undefined;
+  /** The same before a write, which an earlier copy would otherwise serve after a kill. */
+  passMilestoneAtOnce: (syncDirectory: () => void) => void = (syncDirectory) => syncDirectory();
   /** The data directory. Undefined if the ledger is not stored: in memory, and once detached. */
   #directory: string | undefined;
   /** The data directory, also while the ledger is detached. */
@@ -263,9 +265,9 @@ export class Ledger {
 
   #removeFalseMarks(): void {
     this.marking?.markStale();
-    if (this.#hasFalseMarks && this.#directory !== undefined) {
-      removeMarks(this.#directory, false);
-      void this.passMilestone();
+    const directory = this.#directory;
+    if (this.#hasFalseMarks && directory !== undefined) {
+      this.passMilestoneAtOnce(() => removeMarks(directory, false));
     }
     this.#hasFalseMarks = false;
   }

@@ -196,6 +196,7 @@ class NodeWithFiles implements Extension {
     this.#deferred = storage.deferred;
     ledger.checkFiles = () => storage.checkFiles?.();
     ledger.passMilestone = () => storage.passMilestone?.();
+    if (storage.passMilestoneAtOnce) ledger.passMilestoneAtOnce = storage.passMilestoneAtOnce;
     const commit = (changes: readonly GroupChange[]) => {
       if (this.#saves?.hasJoinedGroup) {
         this.#saves.wroteInGroup();

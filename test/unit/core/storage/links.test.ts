@@ -3,6 +3,7 @@ import { describe, expect, spyOn, test } from "bun:test";
 import { execSync } from "node:child_process";
 import * as fs from "node:fs";
 import { basename, join } from "node:path";
+import { syncDirectory } from "#base/files/drive.ts";
 import { silentLogger } from "#base/logging/log.ts";
 import { openSqliteStorage } from "#core/storage/sqlite.ts";
 import { openControllerStore } from "#core/storage/sqlite-controller.ts";
@@ -161,6 +162,21 @@ describe.if(hasLog())("a milestone", () => {
     const copies = [killed, cut, copyOf(directory)];
     storage.close();
     for (const copy of copies) expect(keptIn(copy)).toEqual(model.kept());
+  });
+
+  test("needs no free descriptor, so that a burst of connections fails no write", () => {
+    const directory = newDirectory();
+    const { storage, commit } = openModeled(directory);
+    commit(changeOf(entriesOf("a", 3)));
+    const before = milestonesIn(directory);
+    const list = spyOn(fs, "readdirSync").mockImplementation(() => {
+      throw Object.assign(new Error("too many files"), { code: "EMFILE", syscall: "scandir" });
+    });
+    storage.passMilestoneAtOnce(() => syncDirectory(directory));
+    list.mockRestore();
+    commit(changeOf(entriesOf("b", 3), 2));
+    expect(milestonesIn(directory)).not.toEqual(before);
+    storage.close();
   });
 
   test("does not keep a database from being restored alone", () => {
