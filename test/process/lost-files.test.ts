@@ -138,7 +138,9 @@ test("a member, a worker and a controller save their data at a stop", async () =
   expectExit(await runShell(`kvnode check --wait 20s --node ${next.url}`), 0);
   expect(logged(next, "storage.rescue_found")).toHaveLength(1);
 
-  for (const { file } of await Promise.all([...members, worker].map(rescue))) {
+  for (const { file, reason } of await Promise.all([...members, worker].map(rescue))) {
+    // The file may be in the very directory that the operator is about to empty.
+    expect(reason).toContain("Copy it to a safe place");
     const { stdout } = await runShell(`kvnode restore --verify --json ${file}`);
     expect(JSON.parse(stdout)).toMatchObject({ entries: 6 });
   }

@@ -45,12 +45,13 @@ function asBackup(parts: Parts): RescueFormat {
     suffix: ".kvbackup",
     write: (path) => write(path, parts),
     howToLoad: (path) =>
-      node.settings.role === "worker"
+      "Copy it to a safe place before you empty any directory. " +
+      (node.settings.role === "worker"
         ? "The file has only this worker's partitions. If no other worker has them, load it into " +
           `an empty single node with \`${kvnode("restore", shellWord(path))}\`, and copy the ` +
           `keys into a new cluster with \`${kvnode("export")}\` and \`${kvnode("import")}\`.`
         : "If no other node has the data, start this node on an empty directory, and run " +
-          `\`${kvnode("restore", shellWord(path), nodeFlag)}\`.`,
+          `\`${kvnode("restore", shellWord(path), nodeFlag)}\`.`),
   };
 }
 

@@ -2,6 +2,7 @@
 import { describe, expect, spyOn, test } from "bun:test";
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
+import * as drive from "#base/files/drive.ts";
 import { disk } from "#server/redis-server/files/disk.ts";
 import {
   choicesIn,
@@ -165,6 +166,31 @@ test("a stop whose save finds no room saves again once its removed files are clo
   await expect(node.stop()).rejects.toThrow("Redis's files lack writes");
   runShell(choicesIn(node.warned("storage.rescued").join()).load);
   _.mockRestore();
+  expect(await node.keysAtNextStart()).toBe("abc");
+});
+
+test("the command that loads rescued data changes nothing once that file is gone", async () => {
+  await using node = await startWithCopies([]);
+  node.run("mv dir away && mkdir dir && cp -p away/dump.rdb dir");
+  await node.stop();
+  const { load } = choicesIn(node.warned("storage.rescued").join());
+  runShell(load);
+  node.run("cp -Rp dir before && rm -r dir/kvnode-data-aside-* before/kvnode-data-aside-*");
+  runShell(`! (${load})`);
+  node.run("diff -r before dir");
+});
+
+test("a snapshot of hard links brings back its save right after the next write", async () => {
+  await using node = await startWithCopies([]);
+  await node.ask("SAVE");
+  node.run("cp -al dir snapshot");
+  const slowDisk = Promise.withResolvers<void>();
+  const sync = spyOn(drive, "syncInBackground").mockReturnValue(slowDisk.promise);
+  await node.ask("SET d 1");
+  node.run("mv dir away && mv snapshot dir");
+  sync.mockRestore();
+  slowDisk.resolve();
+  await node.stop();
   expect(await node.keysAtNextStart()).toBe("abc");
 });
 

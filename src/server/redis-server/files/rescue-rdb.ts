@@ -19,7 +19,8 @@ export function rescueAsRdb(parts: Parts): RescueFormat {
     suffix: ".rdb",
     write: (path) => write(path, parts),
     howToLoad: (path) =>
-      "A start does not load that file. To serve its data, stop kvnode, and run " +
+      "A start does not load that file. To serve its data, stop kvnode. If the file is then " +
+      "gone, Redis's files have its data. Otherwise run " +
       `\`${commandToLoad(parts.files, path)}\`.`,
   };
 }
@@ -43,7 +44,10 @@ async function write(path: string, parts: Parts): Promise<void> {
   }
 }
 
-/** It sets aside whatever a start would prefer, which may be the only copy of a backup. */
+/**
+ * It sets aside whatever a start would prefer, which may be the only copy of a backup. Without the
+ * rescued file, that would leave an empty node, so `ls` fails first.
+ */
 function commandToLoad(files: FileSettings, path: string): string {
   const { directory, dbFilename, appendDirname, appendFilename } = files;
   const names = [dbFilename, appendDirname, appendFilename, DATA_FOLDER];
@@ -51,6 +55,7 @@ function commandToLoad(files: FileSettings, path: string): string {
   // This name shows the start that kvnode has run here, so that it loads even on a tight disk.
   const aside = stamped(`${DATA_FOLDER}-aside-`);
   return (
+    `ls ${shellWord(path)} && ` +
     `mkdir -p ${shellWord(directory)} && cd ${shellWord(directory)} && mkdir ${aside} && ` +
     `find . -maxdepth 1 '(' ${tests} ')' -exec mv {} ${aside} ';' && ` +
     `mv ${shellWord(path)} ${shellWord(dbFilename)}`
