@@ -81,7 +81,7 @@ describe("a node that can't tell which of its writes are lost", () => {
     expect(counts).toEqual([1, 1, 2, 2]);
   });
 
-  test("does not take the file of an earlier group with the same versions for its own", async () => {
+  test("does not take the file of an earlier group for its own", async () => {
     const files = new Map<string, string>();
     for (const price of ["7", "8"]) {
       const world = await startDurable(3);
