@@ -68,6 +68,8 @@ async function withTwoLeaders(older: "last" | "others", elections = 0) {
   await follow(await statusOf(survivor, "--force-unclean"));
   for (const node of others.places) await command(survivor, "member", "remove", node);
   await put(survivor, "forced");
+  // The level rises only some time after a removal. Until then, the others would not be refused.
+  if (older === "others") await untilShows(survivor, { upgraded: true });
   fleet.processOf(survivor).kill("SIGSTOP");
   await others.startAll(commandAt);
   const aside = await writeDataset(others);
@@ -107,11 +109,10 @@ describe.if(isAvailable).each([
         await fleet.untilLogged(TOO_LATE);
         await others.stopAll("SIGTERM");
         for (const node of others.places) fleet.start(node, KVNODE_COMMAND);
-      } else {
-        for (const node of others.places) await untilShows(node, { removed: true });
-        for (const node of others.places) {
-          await follow(await readyOf(node, "was removed"), "member add");
-        }
+      }
+      for (const node of others.places) await untilShows(node, { removed: true });
+      for (const node of others.places) {
+        await follow(await readyOf(node, "you must choose a side"), "member add");
       }
       await expectMerged(fleet, survivor, aside);
     },
