@@ -186,7 +186,7 @@ export class CarefulOperator {
 
   /**
    * The reporter's side has no leader to join, perhaps because it has lost its volumes since. A
-   * restart shows whether it still reports. If none of its nodes could lead, only this side is left.
+   * restart shows whether it still reports. If none of its nodes can lead, only this side is left.
    */
   #toGiveUpOnReporter({ address, cause }: StatusAnswer): Step[] {
     const deployment = this.#deployment;

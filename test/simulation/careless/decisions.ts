@@ -14,7 +14,7 @@ export class Decisions {
   readonly #acknowledgedAtMs = new Map<string, number>();
   /** By `placeOf`, when any side has last removed that member. */
   readonly #removedAtMs = new Map<string, number>();
-  /** The addresses that an operator has added, and whose nodes have not dropped their data since. */
+  /** Addresses that an operator has added, and whose nodes have not dropped their data since. */
   readonly #added = new Set<string>();
 
   constructor(world: World) {
