@@ -43,7 +43,8 @@ test("the advice joins the reporter's side, even if the reporter restarts meanwh
   const { fleet, old, survivor } = await afterPowerCut();
   for (const node of old.places) {
     const advice = await readyOf(node, `To keep the data of ${survivor.url}, add it again`);
-    await restart(fleet, survivor, { role: "leader" });
+    // Once the first node has joined, it may win the next election.
+    await restart(fleet, survivor, { ready: true });
     await follow(advice, "member add");
   }
   expect(await keysAfterWrite(fleet)).toEqual(["0:afterward", "0:forced", "0:shared"]);
