@@ -346,7 +346,8 @@ export class GroupWatch implements Watch {
     if (feed.started && this.#unjudged !== undefined) {
       const standing = feed.judge(this.#unjudged, this);
       if (standing !== "kept") return standing === "lost" ? [this.#reset()] : [];
-      this.#unjudged = undefined;
+      // A replica that is behind the token may yet go on in another epoch, without those writes.
+      if (feed.position >= this.#position) this.#unjudged = undefined;
     }
     if (feed.started && !this.#knowsDeletes()) {
       return [this.#reset(this.#pages > 0)];

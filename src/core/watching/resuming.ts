@@ -19,7 +19,9 @@ export interface ResumedState {
 export function standingOf({ epoch, sequence }: ResumeToken, state: ResumedState): Standing {
   const { history = [], committed, isAlone } = state;
   if (epoch === undefined || epoch === state.epoch) {
-    return isAlone && sequence > committed ? "lost" : "kept";
+    // A single node names its epoch in all tokens, so one without an epoch precedes its start.
+    const last = epoch === undefined ? (history.at(-1)?.last ?? committed) : committed;
+    return isAlone && sequence > last ? "lost" : "kept";
   }
   if (epoch > state.epoch) return isAlone ? "lost" : "later";
   const since = history.filter((ended) => ended.epoch >= epoch);

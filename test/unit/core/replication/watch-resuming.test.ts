@@ -146,3 +146,44 @@ test("a watcher waits at a follower that has missed an election, without a reset
   for (const member of others) restart(member);
   expect((await untilCaughtUp(group, watch)).map(({ type }) => type)).not.toContain("reset");
 });
+
+test("a watcher is reset if it resumes at a restored group that has no leader yet", async () => {
+  const { group, put, stop, restart, disk, mount } = await startDurable(3, { failoverMs: 500 });
+  const first = group.follower(1);
+  const copies = group.all.map((member) => [member, disk(member).copy()] as const);
+  await put("lost", "1");
+  const events = await untilCaughtUp(
+    group,
+    group.leading.service.watch({ prefix: "", after: undefined }),
+  );
+  stop(...group.all);
+  for (const [member, copy] of copies) mount(member, copy);
+  restart(first);
+  const watch = first.node.group.watches.watch({ prefix: "", after: events.at(-1)?.token });
+  await group.clock.advance(1_000);
+  expect(watch.take()).toEqual([{ type: "catching-up" }]);
+  for (const member of group.all) if (member !== first) restart(member);
+  await group.untilLed();
+  for (const key of ["new0", "new1"]) await put(key, "1");
+  await group.clock.advance(1_000);
+  events.push(...(await untilCaughtUp(group, watch)));
+  expect([...heldAfter(events).keys()].sort()).toEqual(["new0", "new1", "price"]);
+});
+
+test.each([0, 1])(
+  "a single node judges a token of 1.0.0-rc.2 that saw %d lost writes",
+  async (lost) => {
+    const { group, put, restart, disk, mount } = await startDurable(1, { failoverMs: 500 });
+    const resume = (after?: string) =>
+      untilCaughtUp(group, group.leading.service.watch({ prefix: "", after }));
+    const copy = disk(group.leader).copy();
+    if (lost > 0) await put("lost", "1");
+    const withoutEpoch = (await resume()).at(-1)?.token?.replace(/\.\w+$/, "");
+    mount(group.leader, copy);
+    restart(group.leader);
+    await group.untilLed();
+    for (const key of ["new0", "new1"]) await put(key, "1");
+    const resets = (await resume(withoutEpoch)).filter(({ type }) => type === "reset");
+    expect(resets).toHaveLength(lost);
+  },
+);
