@@ -40,7 +40,12 @@ async function afterPowerCut() {
 }
 
 test("the advice joins the reporter's side, even if the reporter restarts meanwhile", async () => {
-  const { fleet, old, survivor } = await afterPowerCut();
+  const { fleet, first, old, survivor } = await afterPowerCut();
+  // The stopped nodes refuse to list their keys, which must not end the check.
+  expect(await runKvnode(["check", "--node", first.url, "--wait", "1ms"])).toMatchObject({
+    code: 1,
+    stderr: expect.stringContaining("The nodes differ."),
+  });
   for (const node of old.places) {
     const advice = await readyOf(node, `To keep the data of ${survivor.url}, add it again`);
     // Once the first node has joined, it may win the next election.

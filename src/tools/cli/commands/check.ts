@@ -147,8 +147,9 @@ function hasConverged(nodes: readonly Digested[], { awaitsNames }: CheckOptions)
 async function compareAll(nodes: readonly Digested[]): Promise<AllDifferences> {
   const leader = leaderAmong(nodes);
   const rankOf = (node: Digested) => (node === leader ? Infinity : (node.status?.watermark ?? 0));
+  // A node that counts itself as removed refuses to list its keys.
   const [reference, ...others] = nodes
-    .filter(({ digest }) => digest !== undefined)
+    .filter(({ digest, status }) => digest !== undefined && !status?.removed)
     .sort((a, b) => rankOf(b) - rankOf(a));
   return findDifferences(reference, others);
 }
@@ -158,7 +159,9 @@ function printComparison(nodes: readonly Digested[], differences: AllDifferences
   const rows = nodes.map((one) => {
     const { node, address, keys, digest } = one;
     if (digest === undefined) return [node, address, showAbsence(one)];
-    const counts = showCounts([differences.get(one) ?? []].flat());
+    const counts = one.status?.removed
+      ? ["-", "-", "-"]
+      : showCounts([differences.get(one) ?? []].flat());
     return [node, address, String(keys), ...counts, digest.slice(0, 12)];
   });
   printTable(headings, rows);
