@@ -128,7 +128,7 @@ export function obstacleToAutoJoin(
     `The node at ${address} has led or confirmed writes since its removal, so you must choose a ` +
     `side. To keep this group's data, run ${add}. To keep that node's data, switch off this ` +
     "group's nodes, and restart that node.";
-  return { reason };
+  return { reason, mustChoose: true };
 }
 
 function startEmpty({ address, hello, state }: Probed, problem: string): Explanation {

@@ -70,14 +70,24 @@ export function ignoredReportOf(
   const { kept, record, roster } = own;
   if (membership === undefined || kept.epoch === 0 || roster.removed) return undefined;
   if (isListed(own, address) || INJECTED_BUG === "unlisted-believed") return undefined;
-  // The sender that runs on a copy of this node's directory has this node's slot itself.
-  const hasPlace = memberAt(membership, record.slot) && provenance?.slot !== record.slot;
+  // A copy of this node's directory may hold its slot: the sender, or a node at another address.
+  const holder = provenance?.slot === record.slot ? undefined : memberAt(membership, record.slot);
+  const hasPlace = holder !== undefined && isOwnAddress(own, holder.address);
   const removed = roster.members.filter(({ slot }) => isRemoved(membership, slot));
   if (hasPlace || removed.length === 0) return undefined;
   return {
     removed: removed.map((member) => member.address),
     voters: membership.members.filter(isVoter).map((member) => member.address),
   };
+}
+
+/** Whether this is the node's address, or the one that its data has from before a move. */
+function isOwnAddress({ record, roster, options }: Hearer, address: string): boolean {
+  const { recorded } = roster;
+  const stored = recorded
+    ? memberAt(recorded, record.slot)?.address
+    : record.identity?.members[record.slot];
+  return isSamePlace(address, options.address) || isSamePlace(address, stored ?? "");
 }
 
 /** The history of a group that has removed a node, and how far it has seen its members get. */

@@ -12,7 +12,7 @@ import type { Clock } from "#base/clock.ts";
 import { isSamePlace } from "#base/endpoints/loopback.ts";
 import type { Group } from "../group/group.ts";
 import type { Explanation } from "../membership/advice.ts";
-import { obstacleOf, type Probed } from "../membership/probe.ts";
+import { obstacleOf, obstacleToAutoJoin, type Probed } from "../membership/probe.ts";
 import type { NodeSettings } from "../options.ts";
 
 /** How long to wait before checking again a node that did not answer. */
@@ -53,10 +53,12 @@ export class Applicants {
       .sort();
   }
 
-  /** By address, the advice for the nodes that can't be added with the data that they hold. */
+  /** By address, the advice for the nodes that must be emptied, or need a choice of sides. */
   get refused(): Record<string, string> {
     const reasons = [...this.#checked].flatMap(([address, check]) =>
-      check !== "pending" && check.obstacle?.empty ? [[address, check.obstacle.reason]] : [],
+      check !== "pending" && (check.obstacle?.empty || check.obstacle?.mustChoose)
+        ? [[address, check.obstacle.reason]]
+        : [],
     );
     return Object.fromEntries(reasons);
   }
@@ -90,8 +92,12 @@ export class Applicants {
   async #check(address: string): Promise<void> {
     this.#checked.set(address, "pending");
     const probed = await this.#probe(address);
-    if (probed === undefined) this.#node.clock.after(RETRY_MS, () => this.#checked.delete(address));
-    else this.#checked.set(address, { obstacle: obstacleOf(probed, this.#node) });
+    if (probed === undefined) {
+      this.#node.clock.after(RETRY_MS, () => this.#checked.delete(address));
+      return;
+    }
+    const obstacle = obstacleOf(probed, this.#node) ?? obstacleToAutoJoin(probed, this.#node);
+    this.#checked.set(address, { obstacle });
   }
 
   async #ask(address: string): Promise<void> {

@@ -2,6 +2,7 @@
 import { describe, expect, test } from "bun:test";
 import { EPOCHS_KEPT } from "#core/contracts/protocol/group-record.ts";
 import type { NodeSettings } from "#core/replication/options.ts";
+import type { InspectedDisk } from "../../../simulation/world/inspected-disk.ts";
 import type { Member } from "../../../support/in-process/memory-cluster.ts";
 import { putAt } from "../../../support/in-process/writes.ts";
 import { type DurableGroup, startDurable } from "./durable-group.ts";
@@ -113,6 +114,36 @@ describe("the copy from a restore drill", () => {
   });
 });
 
+test("a drill on copies of two members makes neither original look rolled back", async () => {
+  const world = await startDurable(3, AUTO);
+  const { group } = world;
+  const live = [...group.all];
+  const disks = live.slice(1).map((member) => world.disk(member).copy());
+  await world.put("later", "1");
+  await group.clock.advance(1_000);
+  const copies = ["copy1", "copy2"].map((name) => world.startNew(name, { autoJoin: false }));
+  const drilled = ["http://copy0", "http://copy1", "http://copy2"];
+  world.stop(...group.all);
+  for (const [at, copy] of copies.entries()) {
+    world.mount(copy, disks[at] as InspectedDisk);
+    world.restart(copy, { members: drilled });
+  }
+  const { service } = await leaderAmong(world, copies);
+  await group.outcome(service.members.remove("http://copy0"));
+  await group.outcome(putAt(service, "price", "drill"));
+  await group.clock.advance(1_000);
+  // The originals wait long enough for a leader to ask the copies.
+  const members = [...THREE, "http://copy1", "http://copy2"];
+  for (const member of live.slice(1)) {
+    world.restart(member, { members, failoverMs: 60_000 });
+    await group.clock.advance(10_000);
+  }
+  world.restart(live[0] as Member);
+  await group.outcome(putAt((await leaderAmong(world, live)).service, "other", "1"));
+  expect(live.map(priceAt)).toEqual(["1", "1", "1"]);
+  expect(world.log.events()).not.toContain("replica.rolled_back");
+});
+
 describe("a node whose members have all been replaced", () => {
   test("waits for a person, whose command is in its warning", async () => {
     const world = await startDurable(3, AUTO);
@@ -173,6 +204,11 @@ describe("with AUTO_JOIN, a removed node", () => {
           mustChoose: true,
         });
       }
+      const { waiting, cannotJoin = {} } = survivor.service.status();
+      expect(waiting).toEqual([]);
+      expect(Object.values(cannotJoin)).toEqual(
+        old.map(() => expect.stringContaining("you must choose a side")),
+      );
       for (const [at, member] of old.entries()) {
         await world.add(member);
         await world.untilMembers(2 + at);
