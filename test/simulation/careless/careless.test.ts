@@ -27,13 +27,13 @@ const SEARCHED_MAX = 600;
 /** Each push skips most seeds that do not find the bug. The long tier skips few. */
 const FIRST_SEEDS = byTier<Partial<Record<InjectedBug, number>>>({
   all: {
+    "founds-unasked": 8,
+    "stranger-stops": 18,
     "advice-unsaved": 25,
     "removal-unheard": 40,
     "unlisted-believed": 44,
     "restart-unadvised": 44,
-    "stranger-stops": 54,
     "doubt-unsaved": 167,
-    "founds-unasked": 236,
     "removed-counts": 469,
   },
   long: { "removed-counts": 300 },
