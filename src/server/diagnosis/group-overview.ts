@@ -10,6 +10,7 @@ import {
   type Group,
   isFollowing,
   type Member,
+  nameOf,
   refusalsIn,
   uniqueName,
 } from "./group.ts";
@@ -18,6 +19,7 @@ import { note } from "./note.ts";
 import { figuresOf, plainNote } from "./overview-parts.ts";
 import { unlessCut } from "./pairs.ts";
 import { planRecovery, votersOf } from "./recovery.ts";
+import { idleVoters } from "./removals.ts";
 
 /** Describes the group. A leader that this server can't reach is shown as down. */
 export function groupOverview(group: Group): Overview {
@@ -110,6 +112,11 @@ export function groupHeadline(group: Group): Finding {
   if (statuses.some(({ possibleLoss }) => possibleLoss.length > 0)) {
     const sentence = "The warnings below say which.";
     return { tone: "bad", title: "Writes may have been lost.", sentence };
+  }
+  const stopped = idleVoters(members).find(({ status }) => status?.removed);
+  if (stopped !== undefined) {
+    const title = `${nodeAsSubject(nameOf(stopped))} does not vote.`;
+    return { tone: "bad", title, sentence: stopped.status?.reason ?? "" };
   }
   if (statuses.some(({ ignoredReports }) => ignoredReports !== undefined)) {
     const sentence = "The warnings below say which node.";

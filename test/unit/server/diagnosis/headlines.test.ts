@@ -154,7 +154,13 @@ describe("the headline of a group", () => {
       { ...ALONE, role: "candidate" },
     ],
     [`bad: There is no leader. ${REFUSED}`, undefined, { ...ALONE, role: "candidate" }, undefined],
-    ["bad: Not a member. Why.", leading(READY, READY), { removed: true, reason: "Why." }, {}],
+    ["bad: b does not vote. Why.", leading(READY, READY), { removed: true, reason: "Why." }, {}],
+    [
+      "bad: Not a member. Why.",
+      leading(READY, READY, { members: ["http://a", "http://c"] }),
+      { removed: true, reason: "Why." },
+      {},
+    ],
   ])("%s", (expected, a, b, c) => {
     const members = [member("a", a), member("b", b), member("c", c)];
     expect(say(groupHeadline(groupOf(members[1], members)))).toBe(expected);
