@@ -24,8 +24,6 @@ export function installMissing() {
     const { name, command, args } = packageManager();
     process.stdout.write(`Installing dependencies with ${name} … `);
     run(command, args, `${name} could not install the packages`);
-    // Older versions of Bun write this copy anyway, which would hide later changes of the original.
-    rmSync("bun.lock", { force: true });
     process.stdout.write(`done in ${secondsSince(startedAt)}\n`);
   }
   installBunBinary();
@@ -39,9 +37,12 @@ function packageManager() {
   if (startedBy.startsWith("npm/") || (!bunRunsThis && !startedBy.startsWith("bun/"))) {
     return { name: "npm", ...npm() };
   }
-  // With this flag, Bun reads package-lock.json and does not write its own lock file.
   const command = bunRunsThis ? process.execPath : "bun";
-  return { name: "bun", command, args: ["install", "--frozen-lockfile"] };
+  // Older versions of Bun misread a package's alias in package-lock.json.
+  const pinned = JSON.parse(readFileSync("package.json", "utf8")).devDependencies.bun;
+  const asPinned = process.versions.bun === pinned ? [] : ["x", `bun@${pinned}`];
+  // With this flag, Bun reads package-lock.json and does not write its own lock file.
+  return { name: "bun", command, args: [...asPinned, "install", "--frozen-lockfile"] };
 }
 
 function npm() {
