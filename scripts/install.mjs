@@ -40,7 +40,8 @@ function packageManager() {
   const command = bunRunsThis ? process.execPath : "bun";
   // Older versions of Bun misread a package's alias in package-lock.json.
   const pinned = JSON.parse(readFileSync("package.json", "utf8")).devDependencies.bun;
-  const asPinned = process.versions.bun === pinned ? [] : ["x", `bun@${pinned}`];
+  const isOlder = (process.versions.bun ?? "").localeCompare(pinned, "en", { numeric: true }) < 0;
+  const asPinned = isOlder ? ["x", `bun@${pinned}`] : [];
   // With this flag, Bun reads package-lock.json and does not write its own lock file.
   return { name: "bun", command, args: [...asPinned, "install", "--frozen-lockfile"] };
 }
