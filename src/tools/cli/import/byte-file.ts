@@ -16,6 +16,11 @@ export interface Line extends Range {
 const CHUNK_BYTES = 256 * 1024;
 /** Content up to this size needs no temporary file, so it works on a read-only file system too. */
 const IN_MEMORY_BYTES_MAX = 8 * 1024 * 1024;
+/**
+ * How much is read between two full garbage collections. Left alone, the runtime lets garbage grow
+ * to several times what its last collection happened to find alive, which varies by tens of MiB.
+ */
+const COLLECT_EVERY_BYTES = 16 * 1024 * 1024;
 
 export class ByteFile implements Disposable {
   readonly size: number;
@@ -23,6 +28,7 @@ export class ByteFile implements Disposable {
   /** The bytes that were read last, or all of them if there is no file. */
   #window: Buffer = Buffer.alloc(0);
   #windowStart = 0;
+  #uncollectedBytes = 0;
 
   /** Takes over a file descriptor, which `dispose` closes. */
   constructor(content: number | Buffer) {
@@ -42,11 +48,7 @@ export class ByteFile implements Disposable {
       if (size <= IN_MEMORY_BYTES_MAX) continue;
       for (const each of held.splice(0)) fd = await appendTemporary(fd, each);
     }
-    if (fd === undefined) return new ByteFile(Buffer.concat(held));
-    // The runtime sizes its heap by what the last full collection found alive. If that included
-    // the held bytes, it would let about 40 MiB more garbage pile up while the file is read.
-    Bun.gc(true);
-    return new ByteFile(fd);
+    return new ByteFile(fd ?? Buffer.concat(held));
   }
 
   /** A file descriptor with the content, which stays open until `dispose`. */
@@ -120,8 +122,16 @@ export class ByteFile implements Disposable {
       const buffer = Buffer.allocUnsafe(Math.max(end - start, CHUNK_BYTES));
       this.#window = buffer.subarray(0, readSync(this.#fd, buffer, 0, buffer.length, start));
       this.#windowStart = start;
+      this.#collectAfter(this.#window.length);
     }
     return start - this.#windowStart;
+  }
+
+  #collectAfter(bytes: number): void {
+    this.#uncollectedBytes += bytes;
+    if (this.#uncollectedBytes < COLLECT_EVERY_BYTES) return;
+    this.#uncollectedBytes = 0;
+    Bun.gc(true);
   }
 }
 
