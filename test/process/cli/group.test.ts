@@ -96,6 +96,16 @@ describe("the commands with a group of three", () => {
     expect(next).toBeNull();
   });
 
+  test("usage ends a prefix at a slash or a colon, unless it is given a delimiter", async () => {
+    for (const key of ["u/report:1", "u/report:2/a", "u/doc/a:1"]) await run(["put", key, "1"]);
+    const prefixes = async (...flags: string[]) => {
+      const { stdout } = await run(["usage", "--prefix", "u/", "--json", ...flags]);
+      return JSON.parse(stdout).prefixes.map(({ prefix }: { prefix: string }) => prefix);
+    };
+    expect(await prefixes()).toEqual(["u/report:", "u/doc/"]);
+    expect(await prefixes("--delimiter", "/")).toEqual(["u/report:2/", "u/doc/"]);
+  });
+
   test("a value that cannot be stored exactly is a usage error", async () => {
     expectExit(await run(["put", "id", "12345678901234567890"]), 2, REFUSED);
   });

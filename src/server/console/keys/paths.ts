@@ -7,9 +7,7 @@ import {
   keyToBase64Url,
   printableKey,
 } from "#base/encoding/binary-keys.ts";
-
-/** A prefix in the tree ends with one of these. */
-const DELIMITERS = ["/", ":"];
+import { USUAL_DELIMITERS } from "#core/contracts/requests/prefixes.ts";
 
 /** The path of a key under `base`, which is empty for the page's own node. */
 export function pathOfKey(base: string, key: string, query = ""): string {
@@ -35,7 +33,7 @@ export function labelOfKey(key: string): string {
 }
 
 export function levelQuery(prefix: string): string {
-  const delimiters = DELIMITERS.map((one) => `&delimiter=${encodeURIComponent(one)}`);
+  const delimiters = USUAL_DELIMITERS.map((one) => `&delimiter=${encodeURIComponent(one)}`);
   return prefixQuery(prefix) + delimiters.join("");
 }
 
@@ -51,7 +49,7 @@ export function ancestorsOf(key: string, root: string): string[] {
   if (!key.startsWith(root)) return [];
   const ancestors: string[] = [];
   for (let at = root.length; at < key.length; at++) {
-    if (DELIMITERS.includes(key.charAt(at))) ancestors.push(key.slice(0, at + 1));
+    if (USUAL_DELIMITERS.includes(key.charAt(at))) ancestors.push(key.slice(0, at + 1));
   }
   return ancestors;
 }

@@ -5,6 +5,7 @@ import { maxOf } from "#base/structures/arrays.ts";
 import { kvnode } from "#base/text/terms.ts";
 import { count, size } from "#base/text/words.ts";
 import type { Usage } from "#core/contracts/api/answers.ts";
+import { USUAL_DELIMITERS } from "#core/contracts/requests/prefixes.ts";
 import { pathWith, type Query } from "../../client/keys.ts";
 import { Progress, printJson, printNote, printTable, showKey } from "../io/output.ts";
 import { type NodeClient, requestKeys } from "../nodes/node-client.ts";
@@ -32,19 +33,19 @@ export function addUsage(program: Command): void {
         "whole cluster.",
     )
     .option("--prefix <text>", "only keys with this prefix", "")
-    .addOption(delimiterOption("what ends a prefix (default: /)"))
+    .addOption(delimiterOption(`what ends a prefix (default: ${USUAL_DELIMITERS.join(" and ")})`))
     .option("--limit <count>", "the most prefixes to show", parseCount(1, 1000), 100)
     .action(usage);
   const examples = [
     kvnode("usage"),
     kvnode("usage --prefix user/ --limit 10"),
-    kvnode("usage --delimiter : --json"),
+    kvnode("usage --delimiter . --json"),
   ];
   addKeyOptions(command, examples);
 }
 
 async function usage(options: UsageOptions): Promise<void> {
-  const { prefix, delimiter, limit } = options;
+  const { prefix, delimiter = USUAL_DELIMITERS, limit } = options;
   const total = await readUsage(clientOf(options), { prefix, delimiter, limit });
   if (options.json) return printJson(total);
   const rows = total.prefixes.map((row) => ({ ...row, prefix: showKey(row.prefix) }));
