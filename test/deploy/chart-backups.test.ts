@@ -209,6 +209,17 @@ describe.if(HAS_HELM && hasLinux("GNU find and flock"))("the chart's CronJob", (
   });
 });
 
+// Otherwise kube-state-metrics may expect the runs at other times, and KvnodeBackupMissing fires.
+test.if(HAS_HELM).each([
+  ["", "UTC"],
+  // As under --reuse-values from a chart without this value.
+  ["backup.timeZone=null", "UTC"],
+  ["backup.timeZone=Asia/Tokyo", "Asia/Tokyo"],
+])("the chart's schedule with %p is in the time zone %s", async (values, timeZone) => {
+  const all = await render(`backup.enabled=true,${values}`);
+  expect(all.find(({ kind }) => kind === "CronJob")).toMatchObject({ spec: { timeZone } });
+});
+
 describe.if(HAS_HELM && has("promtool"))("the chart's alerts for backups", () => {
   const healthy = cronJobScrape({ next: 1_440 });
   const failed = (labels?: string) => cronJobScrape({ scheduled: 0, next: 1_440 }, labels);

@@ -58,6 +58,7 @@ claimLabels: {}
 backup:
   enabled: false
   schedule: "0 3 * * *"
+  timeZone: UTC
   # Each run deletes the backups that are older than keepDays, but never the newest keepLast, nor
   # the newest that has keys.
   keepDays: 14

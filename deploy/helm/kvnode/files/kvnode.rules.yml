@@ -245,7 +245,8 @@ groups:
           summary: "{{ $labels.instance }} keeps receiving invalid credentials."
           action: The log shows the client's address (`access.denied`). Give it a valid token or block it.
 
-  # For the Helm chart's CronJob. These need kube-state-metrics, and hold for any schedule.
+  # For the Helm chart's CronJob. These need kube-state-metrics, and hold for any schedule
+  # that has a timeZone.
   - name: kvnode-backups
     rules:
       - alert: KvnodeBackupFailed

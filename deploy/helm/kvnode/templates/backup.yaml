@@ -8,6 +8,9 @@ metadata:
   labels: {{- include "kvnode.labels" . | nindent 4 }}
 spec:
   schedule: {{ quote .Values.backup.schedule }}
+  {{- /* Without a zone, the controller manager and kube-state-metrics each use their own. "Etc/UTC"
+    would crash a kube-state-metrics that has no time zone database. */}}
+  timeZone: {{ .Values.backup.timeZone | default "UTC" | quote }}
   concurrencyPolicy: Forbid
   jobTemplate:
     spec:
