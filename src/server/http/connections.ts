@@ -103,6 +103,11 @@ export class Connections {
     return Math.min(this.connectionsMax, CLIENT_FILES - this.redisClients());
   }
 
+  /** Whether at most half of the allowed requests are in progress. */
+  get hasAmpleRoom(): boolean {
+    return 2 * this.underWay() <= this.#openMax;
+  }
+
   /** Monitors the servers until `stop` is called. */
   watch(servers: Watched): void {
     this.#servers = servers;

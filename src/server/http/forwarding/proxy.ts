@@ -6,6 +6,7 @@ import { relay } from "#base/net/http-relay.ts";
 import { systemClock } from "#base/scheduling/system-clock.ts";
 import { PARTIAL_HEADER } from "#core/contracts/api/backup.ts";
 import { CLUSTER_HEADER } from "#core/contracts/interfaces/forward-port.ts";
+import { hasLargeBody } from "../request/unread-bodies.ts";
 import { holding, NO_STORE, READS } from "../response/answers.ts";
 
 const REQUEST_HEADERS = [
@@ -75,9 +76,11 @@ export function createProxy(forwardTimeoutMs: number, bodyMsMax = BODY_MS_MAX): 
     const timeoutMs = way.handshakeMs + forwardTimeoutMs + MARGIN_MS;
     const cancelTimer = systemClock.longWork.sharedClock.after(timeoutMs, abort);
     const { signal } = connection;
-    const sent = { method, headers, body: method === "GET" ? null : request.body, signal };
+    const upload = uploadOf(request);
+    const sent = { method, headers, body: upload.body, signal };
     const answer = await relay(`${location}/${path}`, sent, tlsFor(target.address));
     cancelTimer();
+    upload.stop?.();
     if (typeof answer === "string" || answer.body === null) release();
     if (answer === "lost" && method !== "GET") throw lost(target);
     if (typeof answer === "string") throw notReached(target, method);
@@ -93,6 +96,29 @@ export function createProxy(forwardTimeoutMs: number, bodyMsMax = BODY_MS_MAX): 
     });
     return holding(Number(answer.headers.get("content-length")), response);
   };
+}
+
+/** The target may refuse a large body early. `stop` then leaves the rest to `UnreadBodies`. */
+function uploadOf(request: Request): { body: ReadableStream | null; stop?(): void } {
+  const body = request.method === "GET" ? null : request.body;
+  if (body === null || !hasLargeBody(request)) return { body };
+  const reader = body.getReader();
+  let isStopped = false;
+  const upload = new ReadableStream({
+    async pull(controller) {
+      const read = await reader.read().catch(() => undefined);
+      // An error would also abort the response, which may still be arriving.
+      if (isStopped) return;
+      if (read === undefined) controller.error();
+      else if (read.done) controller.close();
+      else controller.enqueue(read.value);
+    },
+  });
+  function stop(): void {
+    isStopped = true;
+    reader.releaseLock();
+  }
+  return { body: upload, stop };
 }
 
 function chosen(headers: Headers, names: readonly string[], byDefault = {}): Headers {

@@ -141,6 +141,7 @@ async function readStream(
   const room = new BodyReservation(limits.bodies, announcedBytes);
   const chunks: Uint8Array[] = [];
   let size = 0;
+  let isKept = true;
   const reader = (request.body as ReadableStream<Uint8Array>).getReader();
   try {
     for (;;) {
@@ -152,10 +153,12 @@ async function readStream(
       chunks.push(value);
     }
   } catch (error) {
-    reader.cancel().catch(() => {});
+    // Leave the rest to `UnreadBodies`. The chunks are garbage, however long that takes.
+    reader.releaseLock();
+    isKept = false;
     throw error;
   } finally {
-    room.end(() => limits.connections?.isUnderWay(request) ?? false);
+    room.end(() => isKept && (limits.connections?.isUnderWay(request) ?? false));
   }
 }
 

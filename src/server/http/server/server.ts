@@ -18,6 +18,7 @@ import type { Screen } from "../access/screen.ts";
 import type { Connections } from "../connections.ts";
 import { routesBySegments } from "../request/path-shapes.ts";
 import { refuseRewrittenUrl } from "../request/rewritten-url.ts";
+import { hasLargeBody, UnreadBodies } from "../request/unread-bodies.ts";
 import { NO_STORE } from "../response/answers.ts";
 
 /** Handles the requests that are upgraded to links between nodes. */
@@ -75,6 +76,7 @@ export function listen<Data>(options: ListenOptions<Data>): Listeners<Server<Dat
   const { host, peers = NO_SOCKETS, connections, certificates, access, fetch } = options;
   const { screen } = options;
   const withHost = certificates?.server === undefined ? withAnyHost : withLongHost;
+  const unread = new UnreadBodies(systemClock, () => connections.hasAmpleRoom);
 
   function answer(received: Request, server: Server<Data>) {
     const denied = screen?.(received, server === loopback);
@@ -97,7 +99,8 @@ export function listen<Data>(options: ListenOptions<Data>): Listeners<Server<Dat
     const answered =
       connections.refuseRequest(request) ?? refuseRewrittenUrl(request, params) ?? fetch(request);
     const isCurrent = server === servers.newest || server === loopback;
-    return isCurrent ? answered : withConnectionClose(answered);
+    const response = isCurrent ? answered : withConnectionClose(answered);
+    return hasLargeBody(request) ? unread.before(response, request) : response;
   }
 
   function open(
