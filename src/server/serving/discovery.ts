@@ -33,6 +33,7 @@ function ofMember(node: Node): Standing {
     commits: leader?.reachesQuorum ?? false,
     voters: roster.voterAddresses,
     members: roster.members.flatMap(({ role, address }) => (role === "joining" ? [] : address)),
+    readOnly: roster.members.flatMap(({ role, address }) => (role === "read-only" ? address : [])),
     mayCommitWithout: (addresses) => mayCommitWithout(node.group, addresses),
   };
 }
@@ -64,6 +65,7 @@ function ofWorker(node: Node, { peers }: Parts): Standing {
     commits: leader?.quorum.writes === 0,
     voters: [],
     members: [],
+    readOnly: [],
     // Count all workers, because partitions move to whichever workers remain.
     mayCommitWithout(ids) {
       const quorum = node.groups.values().find((group) => group.quorum !== undefined)?.quorum;

@@ -8,7 +8,6 @@ import type { GroupNode } from "../../support/processes/kvnode-process.ts";
 import { byTier, LONG_SUITE } from "../../support/runner/tier.ts";
 import { waitUntil } from "../../support/runner/wait-until.ts";
 import { dial, redisNodes } from "../nodes.ts";
-import { OK } from "../wire.ts";
 import type { Options } from "./failover-clients.ts";
 import { cutFrom, SETTINGS, UsedGroup } from "./failover-group.ts";
 
@@ -98,11 +97,11 @@ test("cluster clients leave a leader that is cut off", async () => {
 
   for (const node of [isolated, ...group.members]) node.setLinkRules([]);
   await group.admit(isolated);
-  const accepts = async () => {
+  const redirects = async () => {
     using wire = dial(isolated);
-    return (await wire.ask("SET back 1")) === OK;
+    return (await wire.ask("SET back 1")).startsWith("-MOVED");
   };
-  await waitUntil(accepts, { what: "a write at the former leader" });
+  await waitUntil(redirects, { what: "the former leader to redirect" });
   await finish(group, "a cut-off leader");
 });
 

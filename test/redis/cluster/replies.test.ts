@@ -127,8 +127,8 @@ test("commands that would change the cluster are refused with advice", async () 
   expect(`${await ask(group[0], ["SENTINEL masters"])}`).toStartWith("-ERR unknown command");
 });
 
-test("a replica accepts writes, keys of several slots, and other databases", async () => {
-  const replies = await ask(group[1], ["SELECT 1", "MSET a 1 b 2", "DEL a b"]);
+test("the owner accepts keys of several slots, and other databases", async () => {
+  const replies = await ask(group[0], ["SELECT 1", "MSET a 1 b 2", "DEL a b"]);
   expect(replies).toEqual([OK, OK, ":2\r\n"]);
 });
 

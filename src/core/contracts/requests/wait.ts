@@ -53,6 +53,11 @@ export interface Waiting<Answer = WaitAnswer> {
    * already popped for the command.
    */
   cancel(): void;
+  /**
+   * Makes the wait time out now. Unlike `cancel`, that first finds out whether an attempt at a lost
+   * leader has popped an element. Only a wait at its client's node has this method.
+   */
+  expire?(): void;
 }
 
 export const WAIT_CANCELED = refusal("recovering", "The wait was canceled; try again.");

@@ -37,7 +37,7 @@ export class RoutedWait implements Waiting {
   readonly #owner: WaitOwner;
   readonly #answer = Promise.withResolvers<WaitAnswer>();
   readonly answer = this.#answer.promise;
-  readonly #deadlineMs: number;
+  #deadlineMs: number;
   #attempt: { target: NextHop; cancel(): void; abandon(): void } | undefined;
   #tried = false;
   #resumes = false;
@@ -63,6 +63,16 @@ export class RoutedWait implements Waiting {
   cancel(): void {
     if (this.#canceled || this.#ended) return;
     this.#canceled = true;
+    this.#interrupt();
+  }
+
+  expire(): void {
+    if (this.#canceled || this.#ended || this.#deadlineMs <= this.#nowMs()) return;
+    this.#deadlineMs = this.#nowMs();
+    this.#interrupt();
+  }
+
+  #interrupt(): void {
     if (this.#attempt === undefined) this.#endIfOver();
     else this.#attempt.cancel();
   }

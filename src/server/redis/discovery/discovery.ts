@@ -1,12 +1,13 @@
 /** Decides which node Redis clients are sent to, and announces each change; see DESIGN.md. */
 
+import type { Cancel } from "#base/clock.ts";
 import type { DiscoveryMode } from "#base/keyspace/discovery-modes.ts";
 import type { ProcessClock } from "#base/scheduling/process-clock.ts";
 import { INJECTED_BUG } from "#core/contracts/injected-bug.ts";
 import type { Isolation, Peers } from "#core/contracts/interfaces/peers.ts";
 import { type Channels, SWITCH_MASTER } from "../pubsub/channels.ts";
 import { chooserOf, type Endpoint, textOf } from "./endpoint.ts";
-import { type Shard, shardOf } from "./shard.ts";
+import { type Shard, type ShardNode, shardOf } from "./shard.ts";
 import { type Description, type Health, Surveys } from "./surveys.ts";
 
 /** Without automatic failover, how long a node without a leader still names itself as master. */
@@ -30,8 +31,16 @@ export interface Standing {
   readonly voters: readonly string[];
   /** The IDs of the members that clients may read from, which leaves out those that still join. */
   readonly members: readonly string[];
+  /** The IDs of the read-only members. */
+  readonly readOnly: readonly string[];
   /** Whether the group could commit a write without the nodes that have these IDs. */
   mayCommitWithout(ids: readonly string[]): boolean;
+}
+
+/** What a node that calls itself a replica says about its master. */
+export interface MasterLink {
+  readonly master: Endpoint | undefined;
+  readonly isUp: boolean;
 }
 
 export interface DiscoveryOptions {
@@ -50,6 +59,11 @@ export interface DiscoveryOptions {
 }
 
 export class Discovery {
+  /**
+   * Whether `otherOwner` had a result at the last review. Every command asks, so the owner's
+   * commands cost only this field.
+   */
+  redirects = false;
   readonly #options: DiscoveryOptions;
   readonly #surveys: Surveys;
   /** The latest leader that has described itself. */
@@ -66,6 +80,9 @@ export class Discovery {
   #namedNobody = false;
   /** Whether any client has asked for the master. */
   #used = false;
+  readonly #redirectWatchers = new Set<() => void>();
+  /** Whether the node redirected even reads after READONLY at the last review. */
+  #redirectsReads = false;
 
   constructor(options: DiscoveryOptions) {
     this.#options = options;
@@ -124,6 +141,39 @@ export class Discovery {
   }
 
   /**
+   * The owner of the slots, if cluster clients are to be redirected to it. It never has this node's
+   * address, which nodes behind one load balancer share.
+   */
+  otherOwner(): Endpoint | undefined {
+    if (this.mode !== "cluster" || this.own === undefined) return undefined;
+    const leader = this.#leader();
+    const owner = leader !== undefined && leader.health !== "failed" ? leader : this.#newerLeader();
+    return this.#isOwn(owner?.endpoint) ? undefined : owner?.endpoint;
+  }
+
+  /** Calls back when this node starts to redirect commands that it has so far accepted. */
+  watchRedirects(started: () => void): Cancel {
+    this.#redirectWatchers.add(started);
+    return () => this.#redirectWatchers.delete(started);
+  }
+
+  /** Whether this node follows a leader that its clients can't be sent to, and so takes its place. */
+  get actsForLeader(): boolean {
+    const leader = this.#leader();
+    if (leader?.endpoint !== undefined) return this.#isOwn(leader.endpoint);
+    return this.own === undefined || (leader !== undefined && !this.#isSentinelReplica());
+  }
+
+  /** Undefined if this node calls itself a master. */
+  masterLink(): MasterLink | undefined {
+    const mayBeReplica = this.mode === "cluster" || this.#isSentinelReplica();
+    if (!mayBeReplica || this.actsForLeader) return undefined;
+    const master = this.otherOwner() ?? this.#leader()?.endpoint;
+    if (master === undefined && this.#options.standing().leads) return undefined;
+    return { master, isUp: this.#health() === "serving" };
+  }
+
+  /**
    * The reason why this node refuses pub/sub, or undefined if it serves pub/sub. A leader that is
    * cut off still serves it while it can commit writes, or while its clients have no better node to
    * go to.
@@ -145,6 +195,7 @@ export class Discovery {
     this.check();
     const chosen = chooserOf(this.#masters())(ip);
     if (chosen !== undefined || this.unavailable !== undefined) return chosen;
+    if (this.#isSentinelReplica()) return undefined;
     this.#stoodIn = true;
     return this.#options.own;
   }
@@ -154,9 +205,19 @@ export class Discovery {
     return endpointsOf(this.#worthAsking());
   }
 
+  survey(): Promise<void> {
+    return this.#surveys.refresh();
+  }
+
+  /** The read-only members as of the last survey. They are the replicas for Sentinel clients. */
+  replicas(): readonly ShardNode[] {
+    const { readOnly, leads } = this.#options.standing();
+    const master = leads ? this.own : this.#leader()?.endpoint;
+    return shardOf(master, this.#nodesAmong(readOnly)).others;
+  }
+
   /** Returns the group as a cluster client at this IP address is to see it. See `master`. */
   async shard(ip: string): Promise<Shard> {
-    const own = this.#options.own as Endpoint;
     await this.#surveys.refresh();
     const master = await this.master(ip);
     // Cluster clients also ask while their master works, so a stand-in could draw them away from
@@ -164,14 +225,21 @@ export class Discovery {
     const standsIn = this.#masters().length === 0;
     const mayDraw = standsIn && this.#mayHaveBetterNode(this.#lastLeader?.id);
     const owner = mayDraw ? undefined : master;
-    const { members } = this.#options.standing();
+    const { id, members } = this.#options.standing();
+    return shardOf(owner, this.#nodesAmong([id, ...members]));
+  }
+
+  /** The nodes with these IDs that have a Redis port. This node comes first. */
+  #nodesAmong(ids: readonly string[]): ShardNode[] {
+    const { own, standing } = this.#options;
     const up = this.#worthAsking();
     const others = this.#surveys.known.flatMap((one) =>
-      one.endpoint && members.includes(one.id)
+      one.endpoint && ids.includes(one.id)
         ? { endpoint: one.endpoint, isUp: up.includes(one) }
         : [],
     );
-    return shardOf(owner, [{ endpoint: own, isUp: this.unavailable === undefined }, ...others]);
+    if (own === undefined || !ids.includes(standing().id)) return others;
+    return [{ endpoint: own, isUp: this.unavailable === undefined }, ...others];
   }
 
   /**
@@ -241,6 +309,26 @@ export class Discovery {
     return this.#lastLeader?.led === this.epoch ? this.#lastLeader : undefined;
   }
 
+  /**
+   * A leader that this node can't follow, as after its removal. A node that is merely waiting has
+   * none, because during an election the lost leader counts as reached for a few more seconds.
+   */
+  #newerLeader(): Description | undefined {
+    if (this.unavailable === undefined) return undefined;
+    return this.#surveys.reached.find((one) => one.led > this.epoch && serves(one));
+  }
+
+  #isOwn(endpoint: Endpoint | undefined): boolean {
+    return (
+      endpoint !== undefined && this.own !== undefined && textOf(endpoint) === textOf(this.own)
+    );
+  }
+
+  #isSentinelReplica(): boolean {
+    const { id, readOnly } = this.#options.standing();
+    return this.mode === "sentinel" && readOnly.includes(id);
+  }
+
   #lacksLeaderAddress(): boolean {
     const { epoch, leads } = this.#options.standing();
     return epoch > 0 && !leads && this.#leader() === undefined;
@@ -275,12 +363,16 @@ export class Discovery {
     if (this.#options.standing().leads) return isServing ? [own] : [];
     const leader = this.#leader();
     if (leader === undefined || leader.health === "failed" || this.unavailable) return [];
-    return [leader.endpoint ?? own];
+    if (leader.endpoint !== undefined) return [leader.endpoint];
+    return this.#isSentinelReplica() ? this.#selfNamed() : [own];
   }
 
   /** The other followers that name themselves as master, because the leader has no Redis port. */
   #selfNamed(): Endpoint[] {
-    return this.#hasLeaderWithoutPort() ? endpointsOf(this.#surveys.reached.filter(serves)) : [];
+    if (!this.#hasLeaderWithoutPort()) return [];
+    const { readOnly } = this.#options.standing();
+    const serving = this.#surveys.reached.filter(serves);
+    return endpointsOf(serving.filter(({ id }) => !readOnly.includes(id)));
   }
 
   /** Tells the other nodes and the subscribers whatever has changed. */
@@ -290,6 +382,7 @@ export class Discovery {
     if (this.#health() === "serving") this.#waitingSinceMs = undefined;
     else this.#waitingSinceMs ??= clock.longWork.ownClock.nowMs();
     if (this.#surveys.isOutdated) void this.#surveys.refresh();
+    this.#reviewRedirects();
     const masters = this.#masters();
     const namesNobody = masters.length === 0 && this.unavailable !== undefined;
     if (namesNobody && !this.#namedNobody) this.#announceDown(() => own);
@@ -298,6 +391,15 @@ export class Discovery {
     const isAlone = peers.count > 1 && this.#surveys.reached.length === 0;
     const mayBeCutOff = isAlone && (isWorker || this.#hasLeaderWithoutPort());
     if (masters.length > 0 && !mayBeCutOff) this.#announce(masters, own);
+  }
+
+  #reviewRedirects(): void {
+    const redirects = this.otherOwner() !== undefined;
+    const redirectsReads = redirects && this.clusterDown !== undefined;
+    const starts = (redirects && !this.redirects) || (redirectsReads && !this.#redirectsReads);
+    this.redirects = redirects;
+    this.#redirectsReads = redirectsReads;
+    if (starts) for (const started of this.#redirectWatchers) started();
   }
 
   #announce(masters: Endpoint[], own: Endpoint): void {

@@ -10,28 +10,33 @@ import type { Args } from "../resp/parser.ts";
 import { ReplyError } from "../resp/reply.ts";
 import { type Client, type Command, type NamedCommand, notAdmitted } from "../session/client.ts";
 import { checkWhileLoading } from "./loading.ts";
+import { redirectionOf } from "./redirect.ts";
 
 /** Throws if the client may not run or queue the command now. */
 export function admit(command: NamedCommand, args: Args, client: Client): void {
   checkToken(command, args, client);
   if (client.server.loading !== undefined) checkWhileLoading(command, client.server.loading);
-  else checkClusterUp(command, client);
+  else checkCluster(command, args, client);
   if (client.onlyListens) checkWhileSubscribed(command);
   if (command.kind !== "plan") command.check?.(args, client);
 }
 
 /**
- * Makes cluster clients leave a node that can't serve, while an operator can still inspect it.
- * HELLO fails too, because node-redis renews its map only when it can't reconnect. So does
- * PUBLISH, because its message may not reach the nodes that the subscribers have moved to.
+ * Makes cluster clients leave a replica, or a node that can't serve, while an operator can still
+ * inspect it. Where no MOVED can follow, HELLO fails too, because node-redis then renews its map
+ * only when it can't reconnect. PUBLISH fails because its message may not reach the nodes that the
+ * subscribers have moved to.
  */
-function checkClusterUp(command: NamedCommand, { server }: Client): void {
-  const why = server.discovery.clusterDown;
+function checkCluster(command: NamedCommand, args: Args, client: Client): void {
+  const moved = redirectionOf(command, args, client);
+  if (moved !== undefined) throw moved;
+  const { discovery } = client.server;
+  const why = discovery.clusterDown;
   if (why === undefined) return;
   if (command.kind === "node") {
     const { keys, planInMulti, publishes, typed } = command;
     const usesData = keys !== undefined || planInMulti !== undefined;
-    if (!usesData && !publishes && typed !== "HELLO") return;
+    if (!usesData && !publishes && (typed !== "HELLO" || discovery.redirects)) return;
   }
   throw new ReplyError(`CLUSTERDOWN The cluster is down. This node ${why}; use another node.`);
 }

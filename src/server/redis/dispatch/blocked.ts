@@ -3,12 +3,19 @@
  */
 
 import { KvError } from "#base/errors.ts";
-import type { Wait } from "#core/contracts/requests/wait.ts";
+import type { Wait, WaitAnswer, Waiting } from "#core/contracts/requests/wait.ts";
 import { callOf } from "../commands/toolkit/plans.ts";
 import { errorReply, isUnavailable, UNBLOCKED } from "../resp/errors.ts";
 import type { Args } from "../resp/parser.ts";
 import { fromBytes, nil, type Reply } from "../resp/reply.ts";
-import { type Blocking, type Client, notAdmitted, type ViewCommand } from "../session/client.ts";
+import {
+  type Blocking,
+  type Client,
+  type NamedCommand,
+  notAdmitted,
+  type ViewCommand,
+} from "../session/client.ts";
+import { Moved, redirectionOf } from "./redirect.ts";
 
 /** Runs a command that may block, with `client.unblock` set meanwhile. A timeout of 0 is none. */
 export function block(command: ViewCommand, args: Args, timeoutMs: number, client: Client) {
@@ -38,6 +45,7 @@ async function blocked(wait: Wait, pins: boolean, client: Client): Promise<Reply
     if (wait.call.writes) client.writeRefused();
     return unserved(client);
   } catch (error) {
+    if (error instanceof Moved) return errorReply(error);
     if (!(error instanceof KvError)) throw error;
     client.keyspace.writes.failed(error);
     if (client.ended) return hangUp(client);
@@ -64,13 +72,32 @@ async function replyTo(wait: Wait, client: Client): Promise<string | undefined> 
   if (wait.type === "stream" && wait.call.writes) {
     client.keyspace.writes.addUnseen(client.keyspace.partitionOf(wait.call.key));
   }
-  const answer = await waiting.answer;
+  const answer = await unlessMoved(waiting, wait.call.args, client);
   if (answer !== undefined) return client.keyspace.served(answer).results[0]?.value;
   if (wait.call.writes || wait.call.pins) return undefined;
   // A wait also times out without a leader, or at one that has been replaced. For XREAD, nil says
   // that there are no entries, so that must be a current read.
   const [found] = await client.keyspace.run([wait.call]);
   return found?.value;
+}
+
+/**
+ * Throws `Moved` if the slots get another owner before the wait is answered. The wait is not
+ * canceled but times out, so that an element that a lost attempt has taken still arrives.
+ */
+function unlessMoved(waiting: Waiting, args: Args, client: Client): Promise<WaitAnswer> {
+  const { discovery } = client.server;
+  if (discovery.mode !== "cluster") return waiting.answer;
+  let moved: Moved | undefined;
+  function check(): void {
+    moved ??= redirectionOf(client.command as NamedCommand, args, client);
+    if (moved !== undefined) waiting.expire?.();
+  }
+  // The owner may have changed while `pinThenWait` was between its two waits.
+  check();
+  return waiting.answer
+    .then((answer) => (answer === undefined && moved ? Promise.reject(moved) : answer))
+    .finally(discovery.watchRedirects(check));
 }
 
 /**

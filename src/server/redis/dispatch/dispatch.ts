@@ -15,6 +15,7 @@ import { admit, isPointless } from "./admit.ts";
 import { block } from "./blocked.ts";
 import { awaitJoining, hold, isEarly } from "./hold.ts";
 import { merge } from "./merge.ts";
+import { Moved } from "./redirect.ts";
 import { noteRefusedSave } from "./refused-saves.ts";
 import { track } from "./tracked.ts";
 
@@ -140,6 +141,7 @@ function refuse(args: Args | Error, client: Client, error: unknown): Reply {
   }
   if (name.toLowerCase() !== "exec" || !(error instanceof ReplyError)) return errorReply(error);
   client.discard();
+  if (error instanceof Moved) return errorReply(error);
   const why = error.message.replace(/^ERR /, "");
   return errorReply(new ReplyError(`EXECABORT Transaction discarded because of: ${why}`));
 }

@@ -216,12 +216,16 @@ export class Channels {
     this.others.reporter.publishing();
     this.#options.peers.broadcast("publish", payload);
     const count = this.#deliver(channel, message, kind);
-    return count + this.others.subscribers.deliveries(kind, channel);
+    return count + this.#countElsewhere(kind, channel);
   }
 
   /** Returns what `publish` would, without sending anything. */
   countSubscribers(channel: string, kind: ChannelKind = "channel"): number {
-    return this.#visit(kind, channel) + this.others.subscribers.deliveries(kind, channel);
+    return this.#visit(kind, channel) + this.#countElsewhere(kind, channel);
+  }
+
+  #countElsewhere(kind: ChannelKind, channel: string): number {
+    return this.#sharesCounts ? this.others.subscribers.deliveries(kind, channel) : 0;
   }
 
   /**

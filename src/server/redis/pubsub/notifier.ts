@@ -26,6 +26,12 @@ const REPORT_EVERY_MS = 500;
  * arrives first.
  */
 const FIRST_REPORT_MS = 250;
+/** The class and name of the event that a replica of Redis has in place of each of these. */
+const AT_REPLICA = new Map([
+  ["expired", { letter: "g", name: "del" }],
+  ["evicted", { letter: "g", name: "del" }],
+  ["hexpired", { letter: "h", name: "hdel" }],
+]);
 
 export interface NotifierParts extends Omit<GapsParts, "uptimeMs"> {
   readonly peers: Pick<Peers, "serve" | "broadcast" | "room" | "count">;
@@ -36,6 +42,8 @@ export interface NotifierParts extends Omit<GapsParts, "uptimeMs"> {
   readonly notifyKeyspaceEvents: string | undefined;
   /** The value of the last CONFIG SET according to a local replica. */
   storedFlags(): string | undefined;
+  /** Whether the events of other nodes are delivered as by a replica in a Redis Cluster. */
+  hearsAsReplica(): boolean;
 }
 
 export class Notifier implements EventSink {
@@ -138,10 +146,14 @@ export class Notifier implements EventSink {
   }
 
   #deliver(payload: readonly string[], from: string): void {
-    const { channels } = this.#parts;
-    const [flags = "", database, name = "", key = ""] = payload;
+    const { channels, hearsAsReplica } = this.#parts;
+    const [flags = "", database, sent = "", key = ""] = payload;
     if (flags === "") this.#gaps.reported(from, reportOf(payload));
     else this.#gaps.received(from);
+    // Cluster clients subscribe at every node, and must hear of an expiry only once.
+    const instead = from !== "" && AT_REPLICA.has(sent) && hearsAsReplica() && AT_REPLICA.get(sent);
+    if (instead && !flags.includes(instead.letter)) return;
+    const name = instead ? instead.name : sent;
     if (flags.includes("K") && !channels.notify(`__keyspace@${database}__:${key}`, name, key)) {
       this.#gaps.disconnect("a key is too long for so many patterns");
     }

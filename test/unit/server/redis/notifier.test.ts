@@ -21,6 +21,7 @@ function network() {
       return { subscriber: { names: { channel, pattern } }, controls };
     });
     const notifier = new Notifier({
+      hearsAsReplica: () => false,
       peers: {
         count: 2,
         serve: (_, handler) => handlers.set(name, handler),

@@ -19,6 +19,7 @@ import {
 import type { Client } from "../../session/client.ts";
 import { lineOf } from "../../session/client-list.ts";
 import { modeOf } from "../server/info.ts";
+import { masterLinkOf } from "../server/role.ts";
 import { toDatabase, toInteger } from "../toolkit/arguments.ts";
 import { atNode, inGroup } from "../toolkit/shapes.ts";
 
@@ -197,7 +198,7 @@ async function hello([, version, ...options]: Args, client: Client): Promise<Rep
     proto: integer(protocol),
     id: integer(client.id),
     mode: bulk(modeOf(client.server)),
-    role: bulk("master"),
+    role: bulk(masterLinkOf(client.server) ? "replica" : "master"),
     modules: array([]),
   });
 }

@@ -19,7 +19,7 @@ import {
   ReplyError,
 } from "../../resp/reply.ts";
 import { isCompileError, scriptOf } from "../../scripts/cache.ts";
-import type { Client, NodeSession, Plan } from "../../session/client.ts";
+import type { Client, NamedCommand, NodeSession, Plan } from "../../session/client.ts";
 import type { Found } from "../../session/keyspace.ts";
 import { toInteger, toKey } from "../toolkit/arguments.ts";
 import { callBy } from "../toolkit/plans.ts";
@@ -131,6 +131,17 @@ function bySha(args: Args, session: NodeSession, mayWrite: boolean): Plan {
 function find(sha: string, { server }: NodeSession): Script | undefined {
   const { cache } = server.scripts;
   return cache.get(sha) ?? (sha.length === SHA_LENGTH ? cache.get(sha.toLowerCase()) : undefined);
+}
+
+/** Whether the command's name, or the flags of its script, rule out writes. */
+export function isReadOnlyScript(
+  { typed, flags }: NamedCommand,
+  [, script = ""]: Args,
+  session: NodeSession,
+): boolean {
+  if (flags?.includes("readonly")) return true;
+  if (typed === "EVALSHA") return hasFlag(find(script, session)?.source ?? "", "no-writes");
+  return typed === "EVAL" && hasFlag(script, "no-writes");
 }
 
 function prepare([, sha = ""]: Args, client: Client): Promise<void> | undefined {

@@ -65,7 +65,7 @@ export const CLUSTER: Commands = inGroup("cluster", {
     ...atNode(3, keySlot, { inScript: keySlot }),
   },
   asking: {
-    summary: "Has no effect, because no node redirects a command.",
+    summary: "Has no effect, because no slot ever migrates.",
     since: "3.0.0",
     categories: ["connection"],
     fast: true,

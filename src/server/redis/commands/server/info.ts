@@ -1,10 +1,7 @@
-/**
- * Commands that describe the node. Every node reports itself as master, since all accept writes.
- */
+/** Commands that describe the node. */
 
 import { randomBytes } from "node:crypto";
 import os from "node:os";
-import { hostnameOf } from "#base/endpoints/loopback.ts";
 import { REDIS_POLICIES } from "#base/keyspace/eviction.ts";
 import { REDIS_VERSION } from "#base/keyspace/redis-version.ts";
 import { residentBytes } from "#base/net/open-files.ts";
@@ -18,6 +15,7 @@ import type { NodeSession } from "../../session/client.ts";
 import type { Counts } from "../../session/counts.ts";
 import { atNode, inGroup } from "../toolkit/shapes.ts";
 import { persistenceOf } from "./info-persistence.ts";
+import { replicationInfo, roleInfo } from "./role.ts";
 
 const EVERY_SECTION = ["all", "everything"];
 const RUN_ID = randomBytes(20).toString("hex");
@@ -98,7 +96,7 @@ function sectionsOf({ server, token, database }: NodeSession): Readonly<Record<s
       uptime_in_days: Math.floor(uptime / SECONDS_A_DAY),
     },
     Persistence: { loading: 0, aof_enabled, ...server.loading?.info() },
-    Replication: { role: "master" },
+    Replication: roleInfo(server),
     Cluster: { cluster_enabled: Number(modeOf(server) === "cluster") },
   };
   if (token && isConfined(token)) return ofHandshakes;
@@ -148,7 +146,7 @@ function sectionsOf({ server, token, database }: NodeSession): Readonly<Record<s
       kvnode_stalls: stalls.count,
       kvnode_longest_stall_usec: 1_000 * stalls.longestMs,
     },
-    Replication: replication(status, server),
+    Replication: replicationInfo(status, server),
     CPU: cpu(),
     Modules: {},
     Commandstats: commandStats(server),
@@ -239,31 +237,6 @@ function cpu(): Fields {
 export function policyOf(status: MemoryStatus | undefined, database: number): string {
   const isSafe = status === undefined || status.evictionDatabases?.includes(database) === false;
   return REDIS_POLICIES[isSafe ? "none" : status.eviction];
-}
-
-/**
- * Returns INFO replication. Redisson passes `connected_slaves` to WAIT, so that field counts only
- * the followers that WAIT can count. Lettuce connects to the listed followers. Offsets are sequence
- * numbers, not bytes.
- */
-function replication(status: NodeStatus, { discovery, loading }: NodeSession["server"]): Fields {
-  const counted = status.followers.filter((one) => one.connected && one.synced && !one.learner);
-  const listed = counted.flatMap(({ address, watermark, lagMs }) => {
-    const at = discovery.endpointOf(address);
-    if (at === undefined || discovery.mode === "none") return [];
-    const place = `ip=${at.isLocal ? hostnameOf(address) : at.host},port=${at.port}`;
-    return `${place},state=online,offset=${watermark},lag=${Math.floor(lagMs / 1_000)}`;
-  });
-  return {
-    role: "master",
-    connected_slaves: counted.length,
-    ...Object.fromEntries(listed.map((line, at) => [`slave${at}`, line])),
-    // Lettuce's cluster client never reads from a replica that was at 0 when it connected.
-    master_repl_offset: Math.max(status.watermark, discovery.mode === "cluster" ? 1 : 0),
-    // While a group member loads its data, an empty stand-in node answers, which calls itself
-    // leader.
-    kvnode_role: loading?.isMember ? "follower" : status.role,
-  };
 }
 
 function commandStats({ counts }: NodeSession["server"]): Fields {

@@ -1,17 +1,19 @@
 /** The commands with which clients in Sentinel mode find a node; see ../../discovery/DESIGN.md. */
 
+import { hostAndPort } from "#base/endpoints/loopback.ts";
 import { named } from "#base/text/terms.ts";
-import { isConfined } from "../../../security/scope.ts";
 import { type Endpoint, idOf } from "../../discovery/endpoint.ts";
+import type { ShardNode } from "../../discovery/shard.ts";
 import type { Args } from "../../resp/parser.ts";
-import { array, bulk, fail, integer, map, nil, type Reply, ReplyError } from "../../resp/reply.ts";
+import { array, bulk, fail, map, nil, type Reply, ReplyError } from "../../resp/reply.ts";
 import type { Client } from "../../session/client.ts";
 import { atNode, inGroup } from "../toolkit/shapes.ts";
 import { checkReaches, ownEndpoint, reaches } from "./advertised.ts";
+import { role } from "./role.ts";
 
 export const SENTINEL = inGroup("server", {
   role: {
-    summary: "Reports this node as a master, because every node accepts writes.",
+    summary: "Reports whether this node is a master or a replica.",
     since: "2.8.12",
     categories: ["admin", "dangerous"],
     fast: true,
@@ -57,25 +59,20 @@ export const SENTINEL = inGroup("server", {
     ...byName(describeOthers),
   },
   "sentinel|replicas": {
-    summary: "Returns an empty list, because every node is a master.",
+    summary: "Describes the read-only members.",
     syntax: "master-name",
     since: "5.0.0",
     categories: ["connection"],
-    ...byName(() => array([])),
+    ...byName(describeReplicas),
   },
   "sentinel|slaves": {
     summary: "The older name of SENTINEL REPLICAS.",
     syntax: "master-name",
     since: "2.8.0",
     categories: ["connection"],
-    ...byName(() => array([])),
+    ...byName(describeReplicas),
   },
 });
-
-function role(_: Args, { server, token }: Client): Reply {
-  const offset = token && isConfined(token) ? 0 : server.service.status().watermark;
-  return array([bulk("master"), integer(offset), array([])]);
-}
 
 function byName(reply: (client: Client) => Reply | Promise<Reply>) {
   return atNode(3, ([, , asked], client) => {
@@ -114,7 +111,7 @@ function describeMaster(client: Client, master: Endpoint): Reply {
     flags: "master",
     "role-reported": "master",
     "config-epoch": discovery.epoch,
-    "num-slaves": 0,
+    "num-slaves": replicasFor(client).length,
     "num-other-sentinels": peers.count,
     quorum: Math.floor((peers.count + 1) / 2) + 1,
   });
@@ -123,6 +120,28 @@ function describeMaster(client: Client, master: Endpoint): Reply {
 async function describeOthers(client: Client): Promise<Reply> {
   const others = (await client.server.discovery.sentinels()).filter((one) => reaches(client, one));
   return array(others.map((one) => describe(client, one, { flags: "sentinel" })));
+}
+
+function replicasFor(client: Client): ShardNode[] {
+  return client.server.discovery.replicas().filter(({ endpoint }) => reaches(client, endpoint));
+}
+
+async function describeReplicas(client: Client): Promise<Reply> {
+  await client.server.discovery.survey();
+  const master = await masterFor(client);
+  const described = replicasFor(client).map(({ endpoint, isUp }) =>
+    describe(client, endpoint, {
+      name: hostAndPort(endpoint.host, Number(endpoint.port)),
+      flags: isUp ? "slave" : "s_down,slave,disconnected",
+      "role-reported": "slave",
+      "master-link-status": isUp && master ? "ok" : "err",
+      "master-host": master?.host ?? "?",
+      "master-port": master?.port ?? 0,
+      // A read-only member never leads.
+      "slave-priority": 0,
+    }),
+  );
+  return array(described);
 }
 
 /** Describes a node. Keep the order: Predis reads the first five fields by position. */
