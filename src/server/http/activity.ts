@@ -1,10 +1,13 @@
-/** Records slow HTTP requests in the slow log, and keeps the list of open watches. */
+/** Reports HTTP requests to the slow log and to `kvnode top`, and lists the open watches. */
 
 import { attempt } from "#base/attempt.ts";
+import { FORWARDED_HEADER } from "#core/contracts/interfaces/forward-port.ts";
 import { type SlowLog, timedKeys } from "#core/contracts/requests/slow-log.ts";
 import type { Timing } from "#core/contracts/requests/timing.ts";
 import { storedKey } from "#core/entries/keys/databases.ts";
 import type { Excerpt, OpenWatch } from "../contracts/activity.ts";
+import { clientOf, type SampledRequest, type Sampler } from "../contracts/top/sampler.ts";
+import { MORE_BYTES } from "../contracts/top/tally.ts";
 import { tokenOf } from "./access/caller.ts";
 import type { Connections } from "./connections.ts";
 import { KEY_ROUTES } from "./metrics/requests.ts";
@@ -12,12 +15,14 @@ import { RequestOrigin } from "./request/origin.ts";
 import { keyOfPath } from "./request/path.ts";
 import { databaseIn } from "./request/query.ts";
 import { errorCodeOf } from "./response/answers.ts";
+import { sizeOf } from "./response/sizes.ts";
 
 /**
  * The first path segments of requests on keys. Only these are logged, not streams, pages or
  * administration.
  */
 const LOGGED = new Set([...KEY_ROUTES, "/settle", "/usage"]);
+const SAMPLED = new Set([...LOGGED, "/dump", "/digest", "/keys"]);
 
 const BLOCKING = /[?&](?:wait|atleast)=/;
 
@@ -29,9 +34,11 @@ type Timed = Request & { [TIMING]?: Timing };
 export class SlowRequests {
   readonly log: SlowLog;
   readonly #connections: Connections | undefined;
+  readonly #sampler: Sampler;
 
-  constructor(log: SlowLog, connections: Connections | undefined) {
+  constructor(log: SlowLog, sampler: Sampler, connections: Connections | undefined) {
     this.log = log;
+    this.#sampler = sampler;
     this.#connections = connections;
   }
 
@@ -48,6 +55,7 @@ export class SlowRequests {
    */
   answered(request: Timed, route: string, response: Response, totalMs: number): void {
     const timing = request[TIMING];
+    if (this.#sampler.isOn && SAMPLED.has(route)) this.#sample(request, route, response, totalMs);
     // Blocking reads are slow on purpose, and so is the response to a wrong token.
     const isSlow = totalMs >= this.log.thresholdMs && response.status !== 401;
     if (isSlow && LOGGED.has(route) && !BLOCKING.test(request.url)) {
@@ -55,6 +63,29 @@ export class SlowRequests {
     } else if (timing !== undefined) {
       this.log.giveBack(timing);
     }
+  }
+
+  #sample(request: Timed, route: string, response: Response, totalMs: number): void {
+    const { headers, method, url } = request;
+    // A forwarded request was counted by the node that forwarded it.
+    if (headers.has(FORWARDED_HEADER) || response.status === 401 || response.status === 403) return;
+    const keys = timedKeys(request[TIMING]) ?? keysInPath(url, route);
+    const sampled: SampledRequest = {
+      command: `${method} ${route}`,
+      keys,
+      client: clientOf({
+        protocol: "http",
+        address: this.#connections?.addressOf(request) ?? "unknown",
+        name: headers.get("user-agent") ?? "",
+        user: tokenOf(request)?.name ?? "",
+      }),
+      bytesIn: url.length - url.indexOf("/", "https://".length) + bodyBytesOf(request),
+      bytesOut: sizeOf(response, (bytesOut) => {
+        this.#sampler.add({ ...sampled, bytesIn: 0, bytesOut }, MORE_BYTES);
+      }),
+      ms: BLOCKING.test(url) ? 0 : totalMs,
+    };
+    this.#sampler.add(sampled);
   }
 
   async #add(request: Timed, route: string, response: Response, totalMs: number): Promise<void> {
@@ -73,6 +104,16 @@ export class SlowRequests {
     );
     if (timing !== undefined) this.log.giveBack(timing);
   }
+}
+
+/** A chunked body has no stated length, so its values stand for it. */
+function bodyBytesOf(request: Timed): number {
+  const stated = Number(request.headers.get("content-length"));
+  const operations = stated > 0 ? [] : (request[TIMING]?.transaction?.operations ?? []);
+  return operations.reduce(
+    (sum, one) => sum + (one.do === "put" ? one.value.length : 0),
+    stated || 0,
+  );
 }
 
 function keysInPath(url: string, route: string): string[] {

@@ -5,6 +5,7 @@ import type { ProcessClock } from "#base/scheduling/process-clock.ts";
 import { systemClock } from "#base/scheduling/system-clock.ts";
 import type { KvService } from "#core/contracts/interfaces/service.ts";
 import { DEFAULT_SLOW_MS, SlowLog } from "#core/contracts/requests/slow-log.ts";
+import { Sampler } from "../contracts/top/sampler.ts";
 import { OpenWatches, SlowRequests } from "./activity.ts";
 import { activity } from "./admin/activity.ts";
 import { config } from "./admin/config.ts";
@@ -12,6 +13,7 @@ import { health } from "./admin/health.ts";
 import { MEMBERS_ELSEWHERE, members, promote } from "./admin/members.ts";
 import { metricsRoute } from "./admin/metrics.ts";
 import { status, workerStatus } from "./admin/status.ts";
+import { top } from "./admin/top.ts";
 import { writeTrace } from "./admin/write-trace.ts";
 import { putAdmin } from "./compat/put-admin.ts";
 import { keysPull, pingReplicate } from "./compat/replicate.ts";
@@ -42,9 +44,11 @@ import { watchReplicas } from "./watch/watch-replicas.ts";
 
 export interface NodeAppOptions extends AppOptions<KvService, Metrics>, ActivitySources {
   /**
-   * Shared with the node's other listeners, as is `budgets`. By default the app creates its own.
+   * Shared with the node's other listeners, as are `sampler` and `budgets`. By default the app
+   * creates its own.
    */
   readonly slowLog?: SlowLog;
+  readonly sampler?: Sampler;
   readonly budgets?: Budgets;
   /** The node's clock. The default is the process's clock. */
   readonly clock?: ProcessClock;
@@ -58,6 +62,7 @@ export interface NodeAppOptions extends AppOptions<KvService, Metrics>, Activity
 export function createApp(options: NodeAppOptions) {
   const { service, logger, pendingBytes, connections, clock = systemClock } = options;
   const slowLog = options.slowLog ?? new SlowLog(DEFAULT_SLOW_MS, clock);
+  const sampler = options.sampler ?? new Sampler();
   const budgets = options.budgets ?? createBudgets(options, clock);
   const metrics = options.metrics ?? new Metrics({ pendingBytes });
   const parts = withForwarded({
@@ -66,7 +71,8 @@ export function createApp(options: NodeAppOptions) {
     clock,
     scheduler: clock.scheduler,
     writes: countWrites(service, metrics),
-    slow: new SlowRequests(slowLog, connections),
+    sampler,
+    slow: new SlowRequests(slowLog, sampler, connections),
     watches: new OpenWatches(connections),
     responses: new ResponseMemory(budgets.replies, options),
     bodies: budgets.bodies,
@@ -98,6 +104,7 @@ export function createApp(options: NodeAppOptions) {
     health(parts),
     metricsRoute(parts),
     activity(parts),
+    top(parts),
     root(() => nodeSummary(service)),
     ui(
       partitioned === undefined

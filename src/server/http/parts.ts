@@ -12,6 +12,7 @@ import { FORWARDED_HEADER } from "#core/contracts/interfaces/forward-port.ts";
 import type { KeyService, KvService, Writes } from "#core/contracts/interfaces/service.ts";
 import type { Excerpt, RedisClient } from "../contracts/activity.ts";
 import { databaseService, databaseWrites } from "../contracts/database-service.ts";
+import type { Sampler } from "../contracts/top/sampler.ts";
 import type { Access } from "../security/access.ts";
 import { scopeService, scopeWrites } from "../security/scope.ts";
 import type { Token } from "../security/tokens.ts";
@@ -86,6 +87,7 @@ export interface HttpParts extends Parts<KvService, Metrics>, ActivitySources {
   readonly budgets: Budgets;
   readonly responses: ResponseMemory;
   readonly slow: SlowRequests;
+  readonly sampler: Sampler;
   readonly watches: OpenWatches;
   /** The address at which other nodes reach this node, if there is one. */
   readonly address?: string;

@@ -6,10 +6,9 @@
 import { KvError } from "#base/errors.ts";
 import { runAtOnce } from "#base/scheduling/time-slice.ts";
 import { ALL_DATABASES } from "#core/entries/keys/databases.ts";
-import { keyArguments } from "../redis/commands/table/command.ts";
 import { commandOf, findCommand } from "../redis/commands/table/table.ts";
 import { toKey } from "../redis/commands/toolkit/arguments.ts";
-import { keysOf, keysUsedBy } from "../redis/commands/toolkit/plans.ts";
+import { keyArguments, keysOf, keysUsedBy } from "../redis/commands/toolkit/plans.ts";
 import type { Args } from "../redis/resp/parser.ts";
 import { OK, type Reply, ReplyError } from "../redis/resp/reply.ts";
 import type { Session } from "../redis/session/client.ts";

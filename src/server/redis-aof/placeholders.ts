@@ -5,7 +5,8 @@
  */
 import { randomUUID } from "node:crypto";
 import { KEY_BYTES_MAX } from "#base/encoding/binary-keys.ts";
-import { keyArguments, keyFlagsOf } from "../redis/commands/table/command.ts";
+import { keyFlagsOf } from "../redis/commands/table/command.ts";
+import { keyArguments } from "../redis/commands/toolkit/plans.ts";
 import type { Args } from "../redis/resp/parser.ts";
 import { KEY_TOO_LARGE, type Refusal, type UnsupportedRecord } from "../redis-files/records.ts";
 import type { Call, ValueRecord } from "./scratch.ts";

@@ -2,9 +2,9 @@
  * Replays the commands of an append-only file. Key commands go to `Keyspace`; the rest run here.
  */
 import { ALL_DATABASES, DATABASES } from "#core/entries/keys/databases.ts";
-import { keyArguments } from "../redis/commands/table/command.ts";
 import { findCommand } from "../redis/commands/table/table.ts";
 import { toCount } from "../redis/commands/toolkit/arguments.ts";
+import { keyArguments } from "../redis/commands/toolkit/plans.ts";
 import { libraryNameOf } from "../redis/functions/library.ts";
 import { syntaxError } from "../redis/resp/errors.ts";
 import { type Args, copyOf } from "../redis/resp/parser.ts";

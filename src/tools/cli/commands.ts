@@ -25,6 +25,7 @@ import { addSettle } from "./commands/settle.ts";
 import { addSlowlog } from "./commands/slowlog.ts";
 import { addStatus } from "./commands/status.ts";
 import { addToken } from "./commands/token.ts";
+import { addTop } from "./commands/top.ts";
 import { addUsage } from "./commands/usage.ts";
 import { addWatch } from "./commands/watch.ts";
 
@@ -47,6 +48,7 @@ export function addCommands(program: Command, lab: Lab): void {
   addExport(program);
   addImport(program);
   addStatus(program);
+  addTop(program);
   addSlowlog(program);
   addCheck(program);
   lab.addProve(program);

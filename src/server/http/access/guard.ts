@@ -93,8 +93,9 @@ export function guard(options: GuardOptions, handle: Fetch): Fetch {
   };
 }
 
-function checkRule(token: Token, { needs, withPrefix }: Rule): void {
-  checkRole(token, needs === "read" || needs === "write" ? needs : "admin");
+function checkRule(token: Token, { needs, withPrefix, aclSuffices }: Rule): void {
+  const role = needs === "read" || needs === "write" ? needs : "admin";
+  if (!(aclSuffices && token.acl)) checkRole(token, role);
   if (token.prefix !== "" && !withPrefix) throw beyondPrefix(token);
 }
 

@@ -12,6 +12,8 @@ export interface Rule {
    * keys.
    */
   readonly withPrefix?: true;
+  /** Whether a user with ACL rules needs only those in user-rules.ts, and not the role. */
+  readonly aclSuffices?: true;
   readonly audited?: true;
   /** Whether the response contains node addresses, which a TLS port rewrites to `https://`. */
   readonly namesNodes?: true;
@@ -65,6 +67,7 @@ const TABLE: readonly (readonly [Rule, ...endpoints: string[]])[] = [
     "DELETE /members/*",
   ],
   [{ needs: "admin" }, "GET /slowlog /clients", "DELETE /slowlog"],
+  [{ needs: "admin", aclSuffices: true }, "GET /top"],
   [{ needs: "admin or node" }, "POST /replicate /replicate/* /pull"],
   [
     { needs: "node" },

@@ -27,6 +27,7 @@ const NEEDS: readonly (readonly [endpoints: RegExp, rules: readonly string[]])[]
   [/^(POST|DELETE) \/functions$/, ["function|load", "function|delete", "function|flush"]],
   [/^GET \/(|status|metrics|map|workers|members|overview)$/, ["info"]],
   [/^GET \/(events|lab\/write)$/, ["~*", "@read", "info"]],
+  [/^GET \/top$/, ["~*", "@read", "select", "monitor"]],
   [/^GET \/config$/, ["config|get"]],
   [/^GET \/(ui\/|swagger|(ping|playground|stories)$)/, []],
 ];

@@ -35,13 +35,14 @@ const PROXIED_ROUTES = new Set([
   "watch",
   "slowlog",
   "clients",
+  "top",
   "events",
   "databases",
   "functions",
 ]);
 
 /** Paths that get the long timeout, because they scan data, stream or change the members. */
-const LONG = /^(watch|usage|digest|members|admin\/promote|kv\?(.*&)?(prefix|all)=)/;
+const LONG = /^(watch|top|usage|digest|members|admin\/promote|kv\?(.*&)?(prefix|all)=)/;
 const LONG_MS = 3_600_000;
 
 /** Sends a request to `path`, which has no leading slash, at the node with this name. */

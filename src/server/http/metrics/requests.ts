@@ -35,6 +35,7 @@ const COUNTED = [
   "/usage",
   "/slowlog",
   "/clients",
+  "/top",
 ];
 const ROUTE_CLASSES = new Map(COUNTED.map((route) => [route.slice(1), route]));
 

@@ -8,6 +8,7 @@ import { KvError, withOutcome } from "#base/errors.ts";
 import { InvariantError } from "#base/invariant.ts";
 import type { Logger } from "#base/logging/log.ts";
 import { FORWARDED_HEADER } from "#core/contracts/interfaces/forward-port.ts";
+import { sized } from "./sizes.ts";
 
 const JSON_TYPE = "application/json";
 
@@ -53,7 +54,7 @@ const HELD_BYTES = new WeakMap<Response, number>();
  */
 export function holding(bytes: number, response: Response): Response {
   if (bytes > SMALL_RESPONSE_BYTES) HELD_BYTES.set(response, bytes);
-  return response;
+  return bytes === STREAMED ? response : sized(response, bytes);
 }
 
 /** Returns the size that `holding` recorded, or 0 for a small response. */
@@ -64,7 +65,7 @@ export function heldBytesOf(response: Response): number {
 function textAnswer(text: string, init: ResponseInit): Response {
   const response = new Response(text, init);
   // A UTF-16 code unit takes at most three bytes.
-  if (3 * text.length <= SMALL_RESPONSE_BYTES) return response;
+  if (3 * text.length <= SMALL_RESPONSE_BYTES) return sized(response, text);
   return holding(Buffer.byteLength(text), response);
 }
 
@@ -74,7 +75,7 @@ export function jsonText(text: string, status = 200): Response {
 
 /** Responds to a write. No Cache-Control is needed: PUT and DELETE are not cacheable (RFC 9111). */
 export function writtenText(text: string): Response {
-  return new Response(text, WRITTEN);
+  return sized(new Response(text, WRITTEN), text);
 }
 
 export function taggedText(text: string, etag: string): Response {
@@ -87,7 +88,8 @@ export function taggedText(text: string, etag: string): Response {
  * values and must not wait behind unread responses.
  */
 export function jsonOf(value: unknown, status = 200): Response {
-  return new Response(JSON.stringify(value), { status, headers: PLAIN_HEADERS });
+  const text = JSON.stringify(value);
+  return sized(new Response(text, { status, headers: PLAIN_HEADERS }), text);
 }
 
 export const READS: ReadonlySet<string> = new Set(["GET", "HEAD", "OPTIONS"]);

@@ -1,6 +1,8 @@
 /** Streams large JSON objects in chunks, so that the whole store is never one string in memory. */
+
 import type { TimeSlice } from "#base/scheduling/time-slice.ts";
 import { holding, jsonText, PLAIN, STREAMED } from "./answers.ts";
+import { sized } from "./sizes.ts";
 
 const CHUNK_TEXT = 64 * 1024;
 
@@ -60,9 +62,11 @@ export function streamMembers<T>(
         text = nextText("");
       }
       controller.enqueue(encoder.encode(text));
+      sized(response, text);
       if (done) controller.close();
     },
     cancel: stop,
   });
-  return holding(STREAMED, new Response(body, PLAIN));
+  const response: Response = sized(new Response(body, PLAIN), first);
+  return holding(STREAMED, response);
 }

@@ -200,6 +200,7 @@ export class Connection {
     const taken = this.#socket.write(bytes);
     if (taken > 0) {
       this.client.server.counts.sentBytes += taken;
+      this.client.sentBytes += taken;
       this.#idleSinceMs = undefined;
     }
     return taken;

@@ -1,8 +1,10 @@
-/** Times one connection's commands, one at a time, for the slow log and the statistics. */
+/** Times one connection's commands, one at a time, for the slow log, the statistics and top. */
+
 import { timedKeys } from "#core/contracts/requests/slow-log.ts";
 import { lookUp } from "../commands/table/table.ts";
 import { toKey } from "../commands/toolkit/arguments.ts";
 import { keysOf, type Part } from "../commands/toolkit/plans.ts";
+import { sample } from "../commands/toolkit/sample.ts";
 import type { Args } from "../resp/parser.ts";
 import type { Reply } from "../resp/reply.ts";
 import type { Client, NamedCommand } from "../session/client.ts";
@@ -14,6 +16,8 @@ export class CommandTimer {
   readonly #client: Client;
   /** The command in progress. The reference is dropped at its end, because it may be large. */
   #args: Args | Error | undefined;
+  /** Replaces `#args` once the command has blocked. */
+  #blocked: Args | undefined;
   #startedAtMs = 0;
   #pipeline: Pipeline | undefined;
 
@@ -37,6 +41,7 @@ export class CommandTimer {
   /** Stops timing the command in progress because it blocks, which makes its time meaningless. */
   discard(): void {
     this.#report(0);
+    this.#blocked = this.#args as Args;
     this.#args = undefined;
   }
 
@@ -48,7 +53,11 @@ export class CommandTimer {
       const named = command ?? (Array.isArray(args) ? lookUp(args) : undefined);
       server.counts.addReply(reply, named?.typed, started);
     }
-    if (args === undefined) return;
+    if (server.counts.sampler.isOn) this.#sample(reply, nowMs);
+    if (args === undefined) {
+      this.#blocked = undefined;
+      return;
+    }
     const totalMs = nowMs - this.#startedAtMs;
     if (totalMs >= server.slowLog.thresholdMs && !(args instanceof Error)) {
       const isExpected = command?.kind === "node" && command.slowOnPurpose;
@@ -64,6 +73,19 @@ export class CommandTimer {
     const { command, started } = this.#client;
     if (this.#pipeline !== undefined) this.#pipeline.report(ms);
     else if (started) report(command as NamedCommand, this.#args as Args, this.#client, ms);
+  }
+
+  #sample(reply: Reply, nowMs: number): void {
+    const client = this.#client;
+    const { command, started, innerReplyBytes } = client;
+    const args = (this.#args ?? this.#blocked) as Args;
+    const ms = this.#args === undefined ? 0 : nowMs - this.#startedAtMs;
+    client.innerReplyBytes = 0;
+    if (this.#pipeline !== undefined) this.#pipeline.sample(ms);
+    else if (started && command !== undefined) {
+      const replyBytes = Math.max(0, Buffer.byteLength(reply) - innerReplyBytes);
+      sample(client, { command, args, replyBytes, ms });
+    }
   }
 
   #add(command: NamedCommand, args: Args, reply: Reply, totalMs: number): void {

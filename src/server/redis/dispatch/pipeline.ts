@@ -13,6 +13,7 @@ import {
 import { mayWrite } from "#core/engine/operations/table.ts";
 import { commandOf } from "../commands/table/table.ts";
 import { argumentBytesOf, type Part, sharesOf } from "../commands/toolkit/plans.ts";
+import { sample } from "../commands/toolkit/sample.ts";
 import { errorReply, exceedsLimit } from "../resp/errors.ts";
 import type { Args, Parser } from "../resp/parser.ts";
 import { joined, type Reply } from "../resp/reply.ts";
@@ -48,6 +49,8 @@ export class Pipeline implements Part {
   readonly #parts: Part[] = [];
   /** The position in `#commands` of each part's first command. */
   readonly #starts: number[] = [];
+  /** The reply to each part, once it is built. */
+  readonly #replies: Reply[] = [];
   readonly #partsMax: number;
   readonly #commandsMax: number;
   /** The commands that were taken from the parser. The first `#added` belong to `#parts`. */
@@ -153,6 +156,20 @@ export class Pipeline implements Part {
     }
   }
 
+  /** Like `report`, for `kvnode top`. A transaction has sampled the commands within it. */
+  sample(totalMs: number): void {
+    const client = this.#client;
+    const shareMs = totalMs / this.#commands.length;
+    const add = (args: Args, replyBytes: number, ms: number) =>
+      sample(client, { command: commandOf(args), args, replyBytes, ms });
+    for (const [at, reply] of this.#replies.entries()) {
+      const own = this.#commands.slice(this.#starts[at], this.#starts[at + 1]);
+      const isTransaction = own.length > 1;
+      if (isTransaction) add(own[0] as Args, 0, 0);
+      add(own.at(-1) as Args, isTransaction ? 0 : Buffer.byteLength(reply), shareMs * own.length);
+    }
+  }
+
   /** Returns the commands, except those between the MULTI and the EXEC of a failed transaction. */
   #withoutUnrun(): Args[] {
     return this.#parts.flatMap(({ operations }, at) => {
@@ -183,7 +200,7 @@ export class Pipeline implements Part {
    */
   async #replyInOrder(replyOf: (part: Part, at: number) => Reply | Promise<Reply>): Promise<Reply> {
     const slice = this.#client.slice(UNSTOPPABLE);
-    const replies: Reply[] = [];
+    const replies = this.#replies;
     for (const [at, part] of this.#parts.entries()) {
       try {
         const reply = replyOf(part, at);

@@ -3,8 +3,8 @@
  */
 
 import { cachingAnswerOf } from "../commands/clients/tracking.ts";
-import { keyArguments } from "../commands/table/command.ts";
 import { toKey } from "../commands/toolkit/arguments.ts";
+import { keyArguments } from "../commands/toolkit/plans.ts";
 import type { Client, Queue } from "../session/client.ts";
 import { ANY_PARTITION, type Tracker } from "../tracking/tracker.ts";
 

@@ -70,7 +70,7 @@ function actHere(
       one.connectedAtMs <= connectedByMs &&
       facts.every(([name, of]) => wanted.has(`${name}=${of(one)}`)),
   );
-  if (action === "list") return found.map((one) => lineOf(one, { node: service.nodeId })).join("");
+  if (action === "list") return found.map((one) => lineOf(one, service.nodeId)).join("");
   let count = 0;
   for (const one of found) {
     if (action === "kill") one.controls.kill();
@@ -84,10 +84,10 @@ function actHere(
 }
 
 /**
- * Returns a client's line for CLIENT INFO or LIST. Only CLIENT LIST passes `more`, because go-redis
- * fails on a field of CLIENT INFO that Redis lacks.
+ * Returns a client's line for CLIENT INFO or LIST. Only CLIENT LIST passes `node`, and gets the
+ * totals, because go-redis fails on a field of CLIENT INFO that it does not know.
  */
-export function lineOf(client: Client, more?: { node: string }): string {
+export function lineOf(client: Client, node?: string): string {
   const { id, address, labels, queue, token, protocol, reads, command, subscriber } = client;
   const secondsSince = (ms: number) => Math.floor((performance.now() - ms) / 1_000);
   const waits = (subscriber?.count ? "P" : "") + (client.isBlocked ? "b" : "");
@@ -114,8 +114,13 @@ export function lineOf(client: Client, more?: { node: string }): string {
     user: token?.name ?? "default",
     redir: mode?.redirect ?? -1,
     resp: protocol,
-    ...more,
+    ...(node !== undefined && { node }),
     ...labels,
+    ...(node !== undefined && {
+      "tot-net-in": client.controls.origin.receivedBytes,
+      "tot-net-out": client.sentBytes,
+      "tot-cmds": client.commands,
+    }),
   };
   return `${Object.entries(fields)
     .map((field) => field.join("="))

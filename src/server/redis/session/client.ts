@@ -256,6 +256,11 @@ export class Client implements NodeSession {
   command: NamedCommand | undefined;
   /** Whether the latest command was started, and not refused or queued. */
   started = false;
+  /** How many commands have run. */
+  commands = 0;
+  sentBytes = 0;
+  /** How much of the current reply the sampler has counted for other commands. */
+  innerReplyBytes = 0;
   /** How many replies CLIENT REPLY still suppresses. */
   muted = 0;
   protocol: Protocol = 2;

@@ -1,4 +1,5 @@
 /** What INFO and the metrics report about the Redis port. */
+import { Sampler } from "../../contracts/top/sampler.ts";
 import type { Reply } from "../resp/reply.ts";
 
 /** The most error codes that are counted, as scripts can invent any. Further ones count as ERR. */
@@ -36,6 +37,8 @@ export class Counts {
   atReset: Readonly<Record<string, number>> = {};
   /** The growth of these totals between the last two calls of `sample`. */
   readonly perSecond = { commands: 0, receivedBytes: 0, sentBytes: 0 };
+  /** For `kvnode top`. The HTTP port shares it. */
+  readonly sampler = new Sampler();
   readonly #sampled = { ...this.perSecond, atMs: 0 };
 
   addCalls(name: string, calls: number, ms: number): void {

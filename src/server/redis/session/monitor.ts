@@ -15,6 +15,7 @@ const ESCAPES = Array.from({ length: 256 }, (_, byte) => {
 export function report(command: NamedCommand, args: Args, client: Client, ms = 0): void {
   const { counts, monitors } = client.server;
   counts.addCalls(command.typed, 1, ms);
+  client.commands += 1;
   // Like Redis, MONITOR hides administrative commands. CONFIG SET may carry a password.
   if (monitors.size > 0 && command.needs !== "admin") show(command, args, client);
 }

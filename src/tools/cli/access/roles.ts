@@ -37,7 +37,7 @@ export const COMMAND_RULES: readonly CommandRule[] = [
   {
     needs: "admin",
     withPrefix: false,
-    commands: ["restore", "promote", "quorum", "member", "drain", "slowlog"],
+    commands: ["restore", "promote", "quorum", "member", "drain", "slowlog", "top"],
   },
 ];
 

@@ -10,12 +10,12 @@ import { asFailure, ignoreFailure, LoadingError, UnknownHostError } from "./erro
 import type { NodeClient } from "./node-client.ts";
 import { type ReachedNode, reachNode } from "./reach.ts";
 
-/** Throws CommandError only if the first node does not respond. */
-export async function findGroup(entry: NodeClient): Promise<Group> {
+/** Throws CommandError only if the first node does not respond. The others get `othersMs`. */
+export async function findGroup(entry: NodeClient, othersMs = entry.timeoutMs): Promise<Group> {
   const status = await entry.status<Answer>();
   const first = toMember(entry.url, { client: entry, status });
   const ask = (address: string) =>
-    reachNode(entry, address)
+    reachNode(entry.within(othersMs), address)
       .then((reached) => toMember(address, reached))
       .catch((error: unknown) => ({ url: address, ...silenceOf(error) }));
   const found = await surveyGroup(ask, [first]);

@@ -13,6 +13,7 @@ import type { Found } from "../../session/keyspace.ts";
 import { report } from "../../session/monitor.ts";
 import { toKey } from "../toolkit/arguments.ts";
 import { argumentBytesOf, type Part, planOf, replyOrError, sharesOf } from "../toolkit/plans.ts";
+import { sampleInner } from "../toolkit/sample.ts";
 import { atNode, inGroup } from "../toolkit/shapes.ts";
 
 export const QUEUED = "+QUEUED\r\n";
@@ -152,6 +153,7 @@ async function finish(
   client: Client,
   ran?: typeof report,
 ) {
+  const { counts } = client.server;
   const shares = sharesOf(steps, results);
   const slice = client.slice(UNSTOPPABLE);
   const replies: Reply[] = [`*${steps.length}\r\n`];
@@ -163,7 +165,9 @@ async function finish(
     if (run === undefined) replies.push(replyOrError(plan, shares[index] ?? [], client));
     else replies.push(await Promise.try(run, args, client).catch(afterwards));
     ran?.(command, args, client);
-    client.server.counts.addReply(replies.at(-1) as Reply, command.typed);
+    const reply = replies.at(-1) as Reply;
+    counts.addReply(reply, command.typed);
+    if (counts.sampler.isOn) sampleInner(client, command, args, Buffer.byteLength(reply));
     if (slice.over) await slice.next();
   }
   return joinedInSlices(replies, slice);

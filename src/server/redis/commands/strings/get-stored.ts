@@ -3,9 +3,10 @@
 import { KvError } from "#base/errors.ts";
 import type { Args, Parser } from "../../resp/parser.ts";
 import type { Reply } from "../../resp/reply.ts";
-import type { Client } from "../../session/client.ts";
+import type { Client, NamedCommand } from "../../session/client.ts";
 import { ALLOWS } from "../../session/shortcuts.ts";
 import { toKey } from "../toolkit/arguments.ts";
+import { sampleInner } from "../toolkit/sample.ts";
 import { copyBulk, storedBulk } from "./stored-reply.ts";
 
 /** The most GETs answered together. The scheduler can't run other clients between them. */
@@ -31,12 +32,15 @@ export function getStored(args: Args, client: Client, following: Parser): Reply 
   for (; next !== undefined && count < COMMANDS_MAX; count++) {
     const nextEnd = append(next, client, end);
     if (nextEnd === undefined) break;
+    if (counts.sampler.isOn)
+      sampleInner(client, client.command as NamedCommand, next, nextEnd - end);
     end = nextEnd;
     following.take();
     next = nextGet(args, client, following);
   }
   counts.hits += count;
   counts.addCalls("GET", count - 1, 0);
+  client.commands += count - 1;
   const reply = Buffer.allocUnsafe(end);
   scratch.copy(reply, 0, 0, end);
   return reply;

@@ -17,7 +17,7 @@ import {
 } from "../../resp/reply.ts";
 import type { Client, Commands, NamedCommand, NodeCommand } from "../../session/client.ts";
 import type { CommandGroup, KeyFlags, ParentFacts } from "../../session/command-facts.ts";
-import { keysOf } from "../toolkit/plans.ts";
+import { keyArguments } from "../toolkit/plans.ts";
 import { atNode, inGroup } from "../toolkit/shapes.ts";
 import { type Argument, parseSyntax } from "./syntax.ts";
 
@@ -259,30 +259,6 @@ export function runsInScripts(command: NamedCommand): boolean {
 export function keyFlagsOf({ keyFlags, kind, needs }: NamedCommand, args: Args): KeyFlags {
   if (typeof keyFlags === "function") return keyFlags(args);
   return keyFlags ?? [needs === "write" || kind === "script" ? "RW access update" : "RO access"];
-}
-
-/**
- * A cache of the words of each syntax, because every command of a user with a prefix needs them.
- */
-const SYNTAX_WORDS = new Map<string, readonly string[]>();
-const toWords = (syntax: string) => syntax.split(" ");
-
-/** The arguments that are keys, wherever the syntax puts them. None if they can't be located. */
-export function keyArguments(command: NamedCommand, args: Args): Args {
-  const words = SYNTAX_WORDS.getOrInsertComputed(command.syntax, toWords);
-  if (words.includes("STREAMS")) {
-    let at = 1;
-    // Skip `GROUP group consumer` as a whole, because a group or consumer may be named "streams".
-    while (!/^streams$/i.test(args[at] ?? "streams")) at += /^group$/i.test(args[at] ?? "") ? 3 : 1;
-    return args.slice(at + 1, (at + 1 + args.length) >>> 1);
-  }
-  // Add 1, because the syntax leaves out the command's name.
-  const countAt = 1 + words.indexOf("numkeys");
-  if (countAt === 0) return keysOf(command, args);
-  const start = countAt + 1;
-  const end = start + Number(args[countAt]);
-  const isValid = end > start && end <= args.length;
-  return isValid ? [...keysOf(command, args), ...args.slice(start, end)] : [];
 }
 
 /** Describes each of the `names`, with its subcommands. */

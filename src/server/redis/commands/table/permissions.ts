@@ -13,7 +13,8 @@ import {
 } from "../../resp/errors.ts";
 import type { Args } from "../../resp/parser.ts";
 import type { NamedCommand, NodeCommand } from "../../session/client.ts";
-import { categoriesOf, keyArguments } from "./command.ts";
+import { keyArguments } from "../toolkit/plans.ts";
+import { categoriesOf } from "./command.ts";
 
 /** `true` allows the command. A list allows it only with one of these first arguments. */
 type Verdict = true | readonly string[];

@@ -10,6 +10,7 @@ import type {
   Client,
   Command,
   KeyCommand,
+  NamedCommand,
   NodeSession,
   Plan,
   Session,
@@ -80,6 +81,30 @@ export function keysOf({ keys, storeKey }: Command, args: Args): Args {
   const destination = storeKey?.(args);
   if (destination !== undefined) named.push(destination);
   return step === 1 ? named : named.filter((_, at) => at % step === 0);
+}
+
+/**
+ * A cache of the words of each syntax, because every command of a user with a prefix needs them.
+ */
+const SYNTAX_WORDS = new Map<string, readonly string[]>();
+const toWords = (syntax: string) => syntax.split(" ");
+
+/** The arguments that are keys, wherever the syntax puts them. None if they can't be located. */
+export function keyArguments(command: NamedCommand, args: Args): Args {
+  const words = SYNTAX_WORDS.getOrInsertComputed(command.syntax, toWords);
+  if (words.includes("STREAMS")) {
+    let at = 1;
+    // Skip `GROUP group consumer` as a whole, because a group or consumer may be named "streams".
+    while (!/^streams$/i.test(args[at] ?? "streams")) at += /^group$/i.test(args[at] ?? "") ? 3 : 1;
+    return args.slice(at + 1, (at + 1 + args.length) >>> 1);
+  }
+  // Add 1, because the syntax leaves out the command's name.
+  const countAt = 1 + words.indexOf("numkeys");
+  if (countAt === 0) return keysOf(command, args);
+  const start = countAt + 1;
+  const end = start + Number(args[countAt]);
+  const isValid = end > start && end <= args.length;
+  return isValid ? [...keysOf(command, args), ...args.slice(start, end)] : [];
 }
 
 /** Splits the results of a transaction into those of each plan. */

@@ -1,0 +1,163 @@
+/**
+ * Counts the requests of a node's own clients for `kvnode top`, but only while a caller waits for a
+ * sample. Listeners check `isOn` first, and leave out the requests that other nodes forward.
+ */
+
+import { type Clock, delay, unlessAborted } from "#base/clock.ts";
+import { isBinaryKey, keyToBase64, printableKey } from "#base/encoding/binary-keys.ts";
+import { refusal } from "#base/errors.ts";
+import { commonPrefixOf, type Grouping } from "#core/contracts/requests/prefixes.ts";
+import { clientKey, DATABASE_PREFIX_LENGTH, databaseOf } from "#core/entries/keys/databases.ts";
+import {
+  busiest,
+  type Load,
+  RANKED_ROWS,
+  RANKINGS,
+  type Sample,
+  SHOWN_KEY_UNITS,
+} from "./sample.ts";
+import { Sum, Tally } from "./tally.ts";
+
+/** Each sample costs every request some time, and takes up to 4 MiB. */
+export const SAMPLES_MAX = 8;
+const NAME_UNITS_MAX = 64;
+
+export interface SampledRequest {
+  readonly command: string;
+  /** The stored names of the keys, which share the request's bytes equally. */
+  readonly keys: readonly string[];
+  /** From `clientOf`. */
+  readonly client: string;
+  readonly bytesIn: number;
+  readonly bytesOut: number;
+  readonly ms: number;
+}
+
+export interface SampleOptions extends Grouping {
+  readonly ms: number;
+  /** Ends the sample early, which then rejects with the signal's reason. */
+  readonly signal: AbortSignal;
+}
+
+type Client = Omit<Sample["clients"][number], keyof Load>;
+
+/** Encodes a client as the name of its row. Only the last part can contain the separator. */
+export function clientOf({ protocol, address, user, name }: Client): string {
+  return `${protocol}\n${address}\n${user.slice(0, NAME_UNITS_MAX)}\n${name.slice(0, NAME_UNITS_MAX)}`;
+}
+
+export class Sampler {
+  isOn = false;
+  /** When the oldest running sample started. */
+  sinceMs = 0;
+  #running: Tallies[] = [];
+  #requests = 0;
+
+  async sample(clock: Clock, options: SampleOptions): Promise<Omit<Sample, "node">> {
+    if (this.#running.length >= SAMPLES_MAX) {
+      const message = `This node already takes ${SAMPLES_MAX} samples; stop another kvnode top.`;
+      throw refusal("overloaded", message);
+    }
+    const tallies = new Tallies(options, clock.nowMs());
+    this.#run([...this.#running, tallies]);
+    try {
+      await unlessAborted(options.signal, delay(clock, options.ms));
+    } finally {
+      this.#run(this.#running.filter((other) => other !== tallies));
+    }
+    return tallies.result(clock.nowMs());
+  }
+
+  add(request: SampledRequest, number = ++this.#requests): void {
+    for (const tallies of this.#running) tallies.add(request, number);
+  }
+
+  #run(running: Tallies[]): void {
+    this.#running = running;
+    this.isOn = running.length > 0;
+    this.sinceMs = running[0]?.startedAtMs ?? 0;
+  }
+}
+
+class Tallies {
+  readonly startedAtMs: number;
+  readonly #grouping: Grouping;
+  readonly #total = new Sum();
+  readonly #keys = new Tally();
+  readonly #prefixes = new Tally();
+  readonly #commands = new Tally();
+  readonly #clients = new Tally();
+
+  constructor({ prefix, delimiters }: Grouping, nowMs: number) {
+    this.#grouping = { prefix, delimiters };
+    this.startedAtMs = nowMs;
+  }
+
+  add({ command, keys, client, bytesIn, bytesOut, ms }: SampledRequest, number: number): void {
+    const grouping = this.#grouping;
+    const shareIn = bytesIn / keys.length;
+    const shareOut = bytesOut / keys.length;
+    let isWanted = grouping.prefix === "";
+    for (const stored of keys) {
+      const key = clientKey(stored);
+      if (!key.startsWith(grouping.prefix)) continue;
+      isWanted = true;
+      this.#keys.sumOf(shortened(stored)).add(number, shareIn, shareOut, ms);
+      const prefix = commonPrefixOf(key, grouping);
+      if (prefix === undefined) continue;
+      const storedPrefix = stored.slice(0, stored.length - key.length + prefix.length);
+      this.#prefixes.sumOf(shortened(storedPrefix)).add(number, shareIn, shareOut, ms);
+    }
+    if (!isWanted) return;
+    this.#total.add(number, bytesIn, bytesOut, ms);
+    this.#commands.sumOf(command).add(number, bytesIn, bytesOut, ms);
+    this.#clients.sumOf(client).add(number, bytesIn, bytesOut, ms);
+  }
+
+  result(nowMs: number): Omit<Sample, "node"> {
+    const top = (tally: Tally, list: keyof typeof RANKINGS) =>
+      busiest(tally.rows(), RANKINGS[list], RANKED_ROWS * RANKINGS[list].length);
+    return {
+      ms: Number((nowMs - this.startedAtMs).toFixed(3)),
+      total: this.#total.load,
+      keys: top(this.#keys, "keys").map(({ name, ...load }) => {
+        const { shown, base64, ...place } = describeKey(name);
+        return { key: shown, keyBase64: base64, ...place, ...load };
+      }),
+      prefixes: top(this.#prefixes, "prefixes").map(({ name, ...load }) => {
+        const { shown, base64, ...place } = describeKey(name);
+        return { prefix: shown, prefixBase64: base64, ...place, ...load };
+      }),
+      commands: top(this.#commands, "commands").map(({ name, ...load }) => {
+        return { command: name, ...load };
+      }),
+      clients: top(this.#clients, "clients").map(({ name, ...load }) => {
+        return { ...describeClient(name), ...load };
+      }),
+    };
+  }
+}
+
+const STORED_UNITS_MAX = DATABASE_PREFIX_LENGTH + SHOWN_KEY_UNITS;
+
+/** Replaces the end of a long key with a hash, so that keys with the same start stay apart. */
+function shortened(stored: string): string {
+  if (clientKey(stored).length <= SHOWN_KEY_UNITS) return stored;
+  // As UTF-16, because the conversion to UTF-8 would merge the escapes of binary keys.
+  const hash = Bun.hash(Buffer.from(stored, "utf16le")).toString(16);
+  return stored.slice(0, STORED_UNITS_MAX).padEnd(STORED_UNITS_MAX) + hash;
+}
+
+function describeKey(name: string) {
+  const whole = clientKey(name);
+  const hash = name.slice(STORED_UNITS_MAX) || undefined;
+  // Do not keep half of a surrogate pair.
+  const key = hash ? whole.slice(0, SHOWN_KEY_UNITS).replace(/[\ud800-\udbff]$/, "") : whole;
+  const base64 = isBinaryKey(key) ? keyToBase64(key) : undefined;
+  return { shown: printableKey(key), base64, db: databaseOf(name), hash };
+}
+
+function describeClient(encoded: string): Client {
+  const [protocol, address = "", user = "", ...name] = encoded.toWellFormed().split("\n");
+  return { protocol: protocol as Client["protocol"], address, name: name.join("\n"), user };
+}

@@ -1,0 +1,31 @@
+/** Measures responses for `kvnode top`, because the runtime does not report their size. */
+
+const SIZES = new WeakMap<Response, number | ((bytes: number) => void)>();
+let measurers = 0;
+
+/** Responses are measured until the result is disposed of. */
+export function measureResponses(): Disposable {
+  measurers += 1;
+  return {
+    [Symbol.dispose]() {
+      measurers -= 1;
+    },
+  };
+}
+
+/** Adds a body, a chunk of it, or a number of bytes to the response's size. */
+export function sized(response: Response, body: string | number): Response {
+  if (measurers === 0) return response;
+  const bytes = typeof body === "string" ? Buffer.byteLength(body) : body;
+  const known = SIZES.get(response) ?? 0;
+  if (typeof known === "function") known(bytes);
+  else SIZES.set(response, known + bytes);
+  return response;
+}
+
+/** Returns the size so far. `onMore` gets that of each later chunk of a streamed response. */
+export function sizeOf(response: Response, onMore: (bytes: number) => void): number {
+  const known = SIZES.get(response);
+  SIZES.set(response, onMore);
+  return typeof known === "number" ? known : 0;
+}
