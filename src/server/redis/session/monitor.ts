@@ -34,7 +34,7 @@ function show(command: NamedCommand, args: Args, client: Client): void {
   server.channels.deliveries.limit();
 }
 
-function mayMonitor({ isAdmin, token }: Client): boolean {
+export function mayMonitor({ isAdmin, token }: Client): boolean {
   if (token === undefined) return isAdmin;
   return (isAdmin || token.allowed?.has("monitor") === true) && readsEverything(token);
 }

@@ -31,16 +31,9 @@ export function addImport(program: Command): void {
     .option("--dry-run", "show the first entries, let --node check all, and write nothing")
     .option("--skip-unsupported", "accept that some keys or function libraries are left out");
   const fileOptions = addFileOptions(command);
-  command
-    .option(
-      "--from <url>",
-      "redis[s]://[user:password@]host[:port][/db] or unix:///path[?db=N] (env: REDISCLI_AUTH)",
-    )
+  addFromOptions(command)
     .addOption(new Option("--follow", "keep the copy current until Ctrl-C").conflicts("dryRun"))
     .option("--replace", "with --follow, remove the keys here that Redis does not have")
-    .option("--from-ca <file>", "the CA certificate of a rediss:// server")
-    .option("--from-cert <file>", "a client certificate for a rediss:// server")
-    .option("--from-key <file>", "the private key of --from-cert")
     .action((file: string | undefined, options: ImportOptions) => {
       const hasNode = command.getOptionValueSource("node") !== "default";
       const isForTables = (option: Option) =>
@@ -58,6 +51,18 @@ export function addImport(program: Command): void {
     kvnode("import --from redis://127.0.0.1:6379/3 --db 3"),
     kvnode("import --from redis://old-redis:6379 --follow --node db1:5000"),
   ]);
+}
+
+/** Adds the options that name a Redis port. */
+export function addFromOptions(command: Command): Command {
+  return command
+    .option(
+      "--from <url>",
+      "redis[s]://[user:password@]host[:port][/db] or unix:///path[?db=N] (env: REDISCLI_AUTH)",
+    )
+    .option("--from-ca <file>", "the CA certificate of a rediss:// server")
+    .option("--from-cert <file>", "a client certificate for a rediss:// server")
+    .option("--from-key <file>", "the private key of --from-cert");
 }
 
 function addFileOptions(command: Command): Option[] {

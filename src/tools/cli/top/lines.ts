@@ -18,8 +18,6 @@ export interface Room {
   readonly rows: number;
 }
 
-export const UNLIMITED: Room = { columns: Infinity, rows: Infinity };
-
 interface Column {
   readonly heading: string;
   readonly text: (row: Rates) => string;

@@ -8,6 +8,7 @@ import { actEverywhere } from "../../session/client-list.ts";
 import { checkReadsEverything } from "../../session/reads-everything.ts";
 import { toCount, toInteger } from "../toolkit/arguments.ts";
 import { atNode, inGroup } from "../toolkit/shapes.ts";
+import { top } from "./top.ts";
 
 const runInMulti = () => "-ERR This command can't run in a transaction; omit the MULTI.\r\n";
 
@@ -65,6 +66,7 @@ export const CLIENTS = inGroup("connection", {
 
 async function list([, , option, ...values]: Args, client: Client): Promise<Reply> {
   const name = option?.toLowerCase();
+  if (name === "top") return top(values, client);
   let filters: string[] = [];
   if (name === "type" && values.length === 1) filters = [`type=${toType(values[0])}`];
   else if (name === "id" && values.length > 0) {

@@ -155,7 +155,9 @@ async function scanAll(
   await servers.checkUnchanged();
 }
 
-export async function targetOf(text: string, options: RedisImportOptions): Promise<RedisTarget> {
+export type FromOptions = Pick<RedisImportOptions, "fromCa" | "fromCert" | "fromKey" | "timeout">;
+
+export async function targetOf(text: string, options: FromOptions): Promise<RedisTarget> {
   const url = parseRedisUrl(text, process.env.REDISCLI_AUTH);
   const { fromCa, fromCert, fromKey } = options;
   if (!url.usesTls && (fromCa ?? fromCert ?? fromKey) !== undefined) {
