@@ -32,6 +32,7 @@ async function inspect(deployment: Deployment): Promise<void> {
   const leader = await deployment.leader();
   await deployment.status(leader, { data: true });
   await deployment.kvnode(`status --node ${leader.url}`);
+  await deployment.kvnode(`top --node ${leader.url} --for 500ms`);
   await check(deployment, leader);
 }
 

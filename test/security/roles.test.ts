@@ -30,7 +30,7 @@ function admitted(call: string): readonly (Holder | undefined)[] {
   if (/ \/via\/(leader|any)\//.test(call)) return admitted(call.replace(/\/via\/\w+/, ""));
   if (/^(POST|PATCH) \/(admin|config|restore|replicate|pull|via)/.test(call)) return ["admin"];
   if (/^(POST|DELETE) \/members/.test(call)) return ["admin"];
-  if (/ \/(slowlog|clients)$/.test(call)) return ["admin"];
+  if (/ \/(slowlog|clients|top)$/.test(call)) return ["admin"];
   const onKeys = / \/(kv|databases|usage|watch|batch|settle|get|set|put|read|write)\b/.test(call);
   const harmless = / \/($|ui|swagger|playground|stories|ping)/.test(call);
   return [

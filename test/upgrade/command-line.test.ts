@@ -82,3 +82,9 @@ test.if(isAvailable)(
     expect(await runKvnode(args)).toMatchObject({ code: 0, stdout: first.stdout });
   },
 );
+
+test.if(isAvailable)("top says that a node of the previous release needs an upgrade", async () => {
+  const node = await startSingle(commandOf(PREVIOUS));
+  const { code, stderr } = await runKvnode(["top", "--node", node.url]);
+  expect([code, stderr]).toEqual([EXIT.no, expect.stringContaining("without kvnode top")]);
+});

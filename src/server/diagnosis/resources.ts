@@ -102,7 +102,7 @@ function delayWarnings({ disk, stalls }: NodeResources): (string | false)[] {
     disk?.slow === true && "The disk is slow, which delays writes. Check or replace it.",
     (stalls?.longestMs ?? 0) >= STALL_LONG_MS &&
       "The process stalled for over a second, which can cause an election. Check the machine's " +
-        "CPU, swap and disk.",
+        `CPU, swap and disk, and look for slow commands with ${kvnodeAtNode("top")}.`,
   ];
 }
 

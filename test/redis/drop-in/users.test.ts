@@ -236,6 +236,14 @@ describe("a user sees no key or value that it may not read", () => {
     expect(await monitor.reply()).toContain('"SET" "card" "4111"');
   });
 
+  test("in a sample of the busiest keys", async () => {
+    for (const user of ["listener", "tenant", "keyless", "info", "reader", "app"]) {
+      expect(await statusOf(user, "GET /top?for=1ms"), user).toBe(403);
+      expect((await askAs(user, ["CLIENT LIST TOP 1"]))[0], user).toStartWith("-NOPERM");
+    }
+    expect(await statusOf("watcher", "GET /top?for=1ms")).toBe(200);
+  });
+
   test("in a listing", async () => {
     const listings = ["KEYS *", "SCAN 0", "RANDOMKEY"];
     const lines = [...listings, ...listings.map((line) => inScript("call", line))];

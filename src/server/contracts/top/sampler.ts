@@ -3,7 +3,7 @@
  * sample. Listeners check `isOn` first, and leave out the requests that other nodes forward.
  */
 
-import { type Clock, delay, unlessAborted } from "#base/clock.ts";
+import type { Clock } from "#base/clock.ts";
 import { isBinaryKey, keyToBase64, printableKey } from "#base/encoding/binary-keys.ts";
 import { refusal } from "#base/errors.ts";
 import { commonPrefixOf, type Grouping } from "#core/contracts/requests/prefixes.ts";
@@ -35,7 +35,7 @@ export interface SampledRequest {
 
 export interface SampleOptions extends Grouping {
   readonly ms: number;
-  /** Ends the sample early, which then rejects with the signal's reason. */
+  /** Ends the sample early. */
   readonly signal: AbortSignal;
 }
 
@@ -47,6 +47,8 @@ export function clientOf({ protocol, address, user, name }: Client): string {
 }
 
 export class Sampler {
+  /** For code that has no access to its node's sampler. */
+  static samplesInProcess = 0;
   isOn = false;
   /** When the oldest running sample started. */
   sinceMs = 0;
@@ -60,11 +62,12 @@ export class Sampler {
     }
     const tallies = new Tallies(options, clock.nowMs());
     this.#run([...this.#running, tallies]);
-    try {
-      await unlessAborted(options.signal, delay(clock, options.ms));
-    } finally {
-      this.#run(this.#running.filter((other) => other !== tallies));
-    }
+    const { promise: ended, resolve: end } = Promise.withResolvers<unknown>();
+    const cancel = clock.after(options.signal.aborted ? 0 : options.ms, () => end(undefined));
+    options.signal.addEventListener("abort", end);
+    await ended;
+    cancel();
+    this.#run(this.#running.filter((other) => other !== tallies));
     return tallies.result(clock.nowMs());
   }
 
@@ -73,6 +76,7 @@ export class Sampler {
   }
 
   #run(running: Tallies[]): void {
+    Sampler.samplesInProcess += running.length - this.#running.length;
     this.#running = running;
     this.isOn = running.length > 0;
     this.sinceMs = running[0]?.startedAtMs ?? 0;

@@ -5,14 +5,12 @@ import { text } from "#core/contracts/schema.ts";
 import { RANKED_ROWS, SAMPLE, SAMPLE_MS_MAX, type Sample } from "../../contracts/top/sample.ts";
 import { checkScope } from "../../security/scope.ts";
 import { tokenOf } from "../access/caller.ts";
-import { clientGone } from "../connections.ts";
 import { inQuery, type RouteDoc } from "../openapi/openapi.ts";
 import type { HttpParts } from "../parts.ts";
 import { invalidField } from "../request/body.ts";
 import { readDelimiters } from "../request/query.ts";
 import { ttlOf } from "../request/ttl.ts";
 import { jsonOf } from "../response/answers.ts";
-import { measureResponses } from "../response/sizes.ts";
 import { route } from "../route.ts";
 
 export function top({ service, sampler, clock, connections }: HttpParts) {
@@ -22,8 +20,7 @@ export function top({ service, sampler, clock, connections }: HttpParts) {
     const prefix = query.get("prefix") ?? "";
     const delimiters = readDelimiters(request.url) ?? USUAL_DELIMITERS;
     connections?.disableTimeout(request);
-    using _ = measureResponses();
-    const signal = clientGone(request);
+    const { signal } = request;
     const sample = await sampler.sample(clock, { ms, prefix, delimiters, signal });
     // The token may have been revoked during the sample.
     const token = tokenOf(request);

@@ -1,21 +1,12 @@
 /** Measures responses for `kvnode top`, because the runtime does not report their size. */
 
-const SIZES = new WeakMap<Response, number | ((bytes: number) => void)>();
-let measurers = 0;
+import { Sampler } from "../../contracts/top/sampler.ts";
 
-/** Responses are measured until the result is disposed of. */
-export function measureResponses(): Disposable {
-  measurers += 1;
-  return {
-    [Symbol.dispose]() {
-      measurers -= 1;
-    },
-  };
-}
+const SIZES = new WeakMap<Response, number | ((bytes: number) => void)>();
 
 /** Adds a body, a chunk of it, or a number of bytes to the response's size. */
 export function sized(response: Response, body: string | number): Response {
-  if (measurers === 0) return response;
+  if (Sampler.samplesInProcess === 0) return response;
   const bytes = typeof body === "string" ? Buffer.byteLength(body) : body;
   const known = SIZES.get(response) ?? 0;
   if (typeof known === "function") known(bytes);

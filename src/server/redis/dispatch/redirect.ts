@@ -3,7 +3,7 @@
 import { hashSlotOf } from "#base/keyspace/hash-slot.ts";
 import { isReadOnlyScript } from "../commands/scripting/scripts.ts";
 import { reaches } from "../commands/server/advertised.ts";
-import { keyArguments } from "../commands/table/command.ts";
+import { keyArguments } from "../commands/toolkit/plans.ts";
 import type { Args } from "../resp/parser.ts";
 import { ReplyError } from "../resp/reply.ts";
 import type { Client, NamedCommand } from "../session/client.ts";

@@ -176,8 +176,9 @@ function oneLine(text: string): string {
   return printable(text).replaceAll("\n", "\\n").replaceAll("\t", "\\t");
 }
 
+/** One column is spare, because a cut within a wide character keeps that character. */
 function cutEnd(text: string, width: number): string {
-  return Bun.stringWidth(text) <= width ? text : `${Bun.sliceAnsi(text, 0, width - 1)}…`;
+  return Bun.stringWidth(text) <= width ? text : `${Bun.sliceAnsi(text, 0, width - 2)}…`;
 }
 
 /** Keeps both ends, because keys with a common prefix differ at their end. */
@@ -185,6 +186,5 @@ function cutMiddle(text: string, width: number): string {
   const whole = Bun.stringWidth(text);
   if (whole <= width) return text;
   const end = Bun.sliceAnsi(text, whole - Math.floor((width - 1) / 2), whole);
-  // One column is spare, because a cut within a wide character keeps that character.
   return `${Bun.sliceAnsi(text, 0, Math.max(0, width - 2 - Bun.stringWidth(end)))}…${end}`;
 }

@@ -24,7 +24,7 @@ export async function top([time, ...texts]: Args, client: Client): Promise<Reply
   if (ms < 1 || ms > SAMPLE_MS_MAX || given.length > DELIMITERS_MAX) throw syntaxError();
   const delimiters = given.length === 0 ? USUAL_DELIMITERS : given.filter((text) => text !== "");
   const stop = new AbortController();
-  client.unblock = () => stop.abort(new ReplyError("UNBLOCKED The sample was stopped."));
+  client.unblock = () => stop.abort();
   if (client.ended) client.unblock();
   try {
     const sample = await counts.sampler.sample(clock, {
