@@ -363,7 +363,7 @@ module.exports = {
         inside("files"),
         // Pure helpers shared with the server, such as key placement and the backup format.
         "^src/core/contracts/(protocol/placement|interfaces/forward-port|api/backup)\\.ts$",
-        "^src/server/contracts/quorum-risk\\.ts$",
+        "^src/server/contracts/(quorum-risk|top/sample)\\.ts$",
         // The limits of keys and TTLs, which an import checks before it writes.
         "^src/core/contracts/requests/(keys|transaction|idempotency-key)\\.ts$",
         // The forms of members, which backups, exports and imports read and write.

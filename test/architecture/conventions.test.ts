@@ -47,6 +47,7 @@ const READS_MESSAGE_IN = [
   "src/core/storage/etcd/",
   // The first word of a Redis error is its code.
   "src/server/redis/dispatch/dispatch.ts",
+  "src/tools/cli/top/redis-source.ts",
   // The errors are those of the runtime, of the parser of options, and of a real Redis.
   "src/base/encoding/json-text.ts",
   "src/tools/cli/program.ts",

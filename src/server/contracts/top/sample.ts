@@ -1,4 +1,4 @@
-/** The response of `GET /top`, and the choice of the busiest rows, which nodes and the CLI share. */
+/** The response of `GET /top`, and the choice of the busiest rows at nodes and in the CLI. */
 import {
   choice,
   list,

@@ -43,7 +43,7 @@ type Client = Omit<Sample["clients"][number], keyof Load>;
 
 /** Encodes a client as the name of its row. Only the last part can contain the separator. */
 export function clientOf({ protocol, address, user, name }: Client): string {
-  return `${protocol}\n${address}\n${user.slice(0, NAME_UNITS_MAX)}\n${name.slice(0, NAME_UNITS_MAX)}`;
+  return `${protocol}\n${address}\n${user}\n${name.slice(0, NAME_UNITS_MAX)}`;
 }
 
 export class Sampler {
