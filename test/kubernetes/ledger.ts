@@ -1,7 +1,7 @@
 /** What one writer was told about the numbers that it appended to its list. */
 
 /** After these errors, kvnode promises that the write was not applied. */
-const REFUSAL = /^(TRYAGAIN|NOREPLICAS|LOADING|OOM)$/;
+const REFUSAL = /^(TRYAGAIN|NOREPLICAS|LOADING|OOM|MOVED)$/;
 
 export interface Verdict {
   readonly checked: number;

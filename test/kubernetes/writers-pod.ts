@@ -37,11 +37,24 @@ async function connect(host: string): Promise<Redis | Cluster> {
   return redis;
 }
 
+/** A replica in cluster mode sends a plain client on to the owner, as it does `redis-cli -c`. */
+async function connectToOwner(host: string): Promise<Redis | Cluster> {
+  const redis = await connect(host);
+  const owner = await redis.exists("any").then(() => undefined, ownerIn);
+  if (owner === undefined) return redis;
+  redis.disconnect();
+  return connect(owner);
+}
+
+function ownerIn({ message }: Error): string | undefined {
+  return /^MOVED \d+ (.*):\d+$/.exec(message)?.[1];
+}
+
 async function write(ledger: Ledger, index: number): Promise<void> {
   let redis: Redis | Cluster | undefined;
   for (let number = 1; ; number++) {
     try {
-      if (redis?.status !== "ready") redis = await connect(SERVICE);
+      if (redis?.status !== "ready") redis = await connectToOwner(SERVICE);
       await redis.rpush(`${HOSTNAME}:${index}`, number);
       ledger.acknowledge(number, performance.now());
     } catch (error) {
@@ -49,7 +62,7 @@ async function write(ledger: Ledger, index: number): Promise<void> {
       const kind = isReply ? (error as Error).message.replace(/ .*/s, "") : "connection";
       errors[kind] = (errors[kind] ?? 0) + 1;
       ledger.fail(number, kind);
-      if (!isReply && redis?.status === "ready") redis.disconnect();
+      if ((!isReply || kind === "MOVED") && redis?.status === "ready") redis.disconnect();
     }
     await Bun.sleep(INTERVAL_MS);
   }
@@ -71,7 +84,7 @@ function endPeriod(): Period {
 }
 
 async function judge(host: string, asOfMs: number): Promise<Verdict> {
-  const redis = await connect(host);
+  const redis = await connectToOwner(host);
   const verdicts = await Promise.all(
     ledgers.map(async (ledger, index) => {
       const list = await redis.lrange(`${HOSTNAME}:${index}`, 0, -1);

@@ -75,7 +75,9 @@ test("with `none`, a leader is no sentinel, and names no replica", async () => {
 test("members with different values lose nothing, and status names them", async () => {
   const values = ["sentinel", "cluster", "none"];
   const group = await nodes.group((at) => ({ ...AS_CLUSTER, REDIS_DISCOVERY: `${values[at]}` }));
+  // The leader is in another mode, so the member in cluster mode redirects nobody to it.
   for (const node of group) await ask(node, "INCR count");
+  expect(`${await ask(group[1], "ROLE")}`).toContain(bulk("master"));
   for (const node of group) expect(await ask(node, "GET count")).toEqual([bulk("3")]);
   const { stderr } = await runKvnode(["status", "--node", group[1].url]);
   expect(stderr).toContain("REDIS_DISCOVERY: sentinel at node1; cluster at node2; none at node3");

@@ -1,4 +1,4 @@
-/** Decides which node Redis clients are sent to, and announces each change; see DESIGN.md. */
+/** Decides which node Redis clients are sent to; see DESIGN.md. */
 
 import type { Cancel } from "#base/clock.ts";
 import type { DiscoveryMode } from "#base/keyspace/discovery-modes.ts";
@@ -6,6 +6,7 @@ import type { ProcessClock } from "#base/scheduling/process-clock.ts";
 import { INJECTED_BUG } from "#core/contracts/injected-bug.ts";
 import type { Isolation, Peers } from "#core/contracts/interfaces/peers.ts";
 import { type Channels, SWITCH_MASTER } from "../pubsub/channels.ts";
+import { Announcer } from "./announcer.ts";
 import { chooserOf, type Endpoint, textOf } from "./endpoint.ts";
 import { type Shard, type ShardNode, shardOf } from "./shard.ts";
 import { type Description, type Health, Surveys } from "./surveys.ts";
@@ -66,26 +67,19 @@ export class Discovery {
   redirects = false;
   readonly #options: DiscoveryOptions;
   readonly #surveys: Surveys;
+  readonly #announcer: Announcer;
   /** The latest leader that has described itself. */
   #lastLeader: Description | undefined;
   #waitingSinceMs: number | undefined;
   #stopping = false;
-  /** The results of `#masters` and `#selfNamed` at the last announcement to subscribers. */
-  #announced: { masters: Endpoint[]; selfNamed: Endpoint[] } = { masters: [], selfNamed: [] };
-  /**
-   * Whether this node has, since the last announcement, told a client that it is the master because
-   * there was no leader.
-   */
-  #stoodIn = false;
   #namedNobody = false;
-  /** Whether any client has asked for the master. */
-  #used = false;
   readonly #redirectWatchers = new Set<() => void>();
-  /** Whether the node redirected even reads after READONLY at the last review. */
-  #redirectsReads = false;
+  /** Where and why the node redirected at the last review. */
+  #redirection: string | undefined;
 
   constructor(options: DiscoveryOptions) {
     this.#options = options;
+    this.#announcer = new Announcer(options.sentinelName, options.channels);
     this.#surveys = new Surveys({
       ...options,
       describe: () => {
@@ -151,10 +145,10 @@ export class Discovery {
     return this.#isOwn(owner?.endpoint) ? undefined : owner?.endpoint;
   }
 
-  /** Calls back when this node starts to redirect commands that it has so far accepted. */
-  watchRedirects(started: () => void): Cancel {
-    this.#redirectWatchers.add(started);
-    return () => this.#redirectWatchers.delete(started);
+  /** Calls back whenever this node may have begun to redirect other commands than before. */
+  watchRedirects(changed: () => void): Cancel {
+    this.#redirectWatchers.add(changed);
+    return () => this.#redirectWatchers.delete(changed);
   }
 
   /** Whether this node follows a leader that its clients can't be sent to, and so takes its place. */
@@ -190,13 +184,13 @@ export class Discovery {
    * node must have a Redis port.
    */
   async master(ip: string): Promise<Endpoint | undefined> {
-    this.#used = true;
+    this.#announcer.wasAsked = true;
     if (this.#options.isWorker || this.#lacksLeaderAddress()) await this.#surveys.refresh();
     this.check();
     const chosen = chooserOf(this.#masters())(ip);
     if (chosen !== undefined || this.unavailable !== undefined) return chosen;
     if (this.#isSentinelReplica()) return undefined;
-    this.#stoodIn = true;
+    this.#announcer.stoodIn = true;
     return this.#options.own;
   }
 
@@ -261,7 +255,7 @@ export class Discovery {
   check(): void {
     const { own, isWorker, channels } = this.#options;
     if (own === undefined) return;
-    const hasClients = this.#used || channels.local.channel.has(SWITCH_MASTER);
+    const hasClients = this.#announcer.wasAsked || channels.local.channel.has(SWITCH_MASTER);
     const watchesOthers = isWorker || (hasClients && this.#hasLeaderWithoutPort());
     if (watchesOthers || this.#health() !== "serving") void this.#surveys.refresh();
     this.#review();
@@ -385,54 +379,23 @@ export class Discovery {
     this.#reviewRedirects();
     const masters = this.#masters();
     const namesNobody = masters.length === 0 && this.unavailable !== undefined;
-    if (namesNobody && !this.#namedNobody) this.#announceDown(() => own);
+    if (namesNobody && !this.#namedNobody) this.#announcer.announceDown(() => own);
     this.#namedNobody = namesNobody;
     // If this node has several peers and reaches none of them, it is probably cut off itself.
     const isAlone = peers.count > 1 && this.#surveys.reached.length === 0;
     const mayBeCutOff = isAlone && (isWorker || this.#hasLeaderWithoutPort());
-    if (masters.length > 0 && !mayBeCutOff) this.#announce(masters, own);
+    if (masters.length === 0 || mayBeCutOff) return;
+    this.#announcer.announce({ masters, selfNamed: this.#selfNamed() }, own);
   }
 
   #reviewRedirects(): void {
-    const redirects = this.otherOwner() !== undefined;
-    const redirectsReads = redirects && this.clusterDown !== undefined;
-    const starts = (redirects && !this.redirects) || (redirectsReads && !this.#redirectsReads);
-    this.redirects = redirects;
-    this.#redirectsReads = redirectsReads;
-    if (starts) for (const started of this.#redirectWatchers) started();
-  }
-
-  #announce(masters: Endpoint[], own: Endpoint): void {
-    const earlier = this.#announced;
-    const selfNamed = this.#selfNamed();
-    this.#announced = { masters, selfNamed };
-    const stoodIn = this.#stoodIn;
-    this.#stoodIn = false;
-    const gone = without(earlier.selfNamed, selfNamed);
-    const changes = [...without(earlier.masters, masters), ...without(masters, earlier.masters)];
-    if (changes.length + gone.length === 0 && !stoodIn) return;
-    const [before, now] = [chooserOf(earlier.masters), chooserOf(masters)];
-    const left = (ip: string) => {
-      const named = [before(ip) ?? [], stoodIn ? own : [], gone].flat();
-      return without(named, [now(ip) as Endpoint])[0];
-    };
-    this.#options.channels.announce(SWITCH_MASTER, (ip) => {
-      const from = left(ip);
-      return from && `${this.name} ${textOf(from)} ${textOf(now(ip) as Endpoint)}`;
-    });
-    this.#announceDown(left);
-  }
-
-  /**
-   * Announces `+sdown`, which node-redis needs. It ignores `+switch-master`, and would otherwise
-   * reconnect to the node that has just closed its connection.
-   */
-  #announceDown(downFor: (ip: string) => Endpoint | undefined): void {
-    if (!this.#used) return;
-    this.#options.channels.announce("+sdown", (ip) => {
-      const down = downFor(ip);
-      return down && `master ${this.name} ${textOf(down)}`;
-    });
+    const owner = this.otherOwner();
+    // `clusterDown` decides whether reads after READONLY are redirected too.
+    const redirection = owner && `${textOf(owner)} ${this.clusterDown}`;
+    if (redirection === this.#redirection) return;
+    this.#redirection = redirection;
+    this.redirects = owner !== undefined;
+    for (const changed of this.#redirectWatchers) changed();
   }
 }
 
@@ -442,9 +405,4 @@ function serves({ health }: Description): boolean {
 
 function endpointsOf(nodes: readonly Description[]): Endpoint[] {
   return nodes.flatMap(({ endpoint }) => endpoint ?? []);
-}
-
-function without(endpoints: readonly Endpoint[], others: readonly Endpoint[]): Endpoint[] {
-  const excluded = new Set(others.map(textOf));
-  return endpoints.filter((one) => !excluded.has(textOf(one)));
 }

@@ -159,7 +159,9 @@ function printRedis({ kind, nodes, settings }: ClusterPlan, { victim }: Welcome)
   // node to be killed may be any node, even the one with the first port.
   const redisPort = ports.find((port) => port !== nodes.find(({ id }) => id === victim)?.redisPort);
   if (redisPort === undefined) return;
-  printLine(`\nRedis clients: ${redisUrlOf({ ...settings, redisPort })} (or any node's port)`);
+  const hint =
+    redisDiscovery === "cluster" ? "in cluster mode, as redis-cli -c" : "or any node's port";
+  printLine(`\nRedis clients: ${redisUrlOf({ ...settings, redisPort })} (${hint})`);
   // Don't advertise discovery without automatic failover, which its clients would expect.
   if (kind === "group" || redisDiscovery === "none") return;
   const { hostname } = new URL(address);

@@ -63,7 +63,12 @@ function attach(world: VirtualWorld, node: Node, directory: PeerDirectory, own?:
     const hosts = others.map(({ endpoint: { host }, isUp }) => (isUp ? host : host.toUpperCase()));
     return `${owner?.host ?? NOBODY} ${hosts.join("")}`;
   };
-  return { peers, discovery, events, run, names, shard };
+  /** The node's role, and the host that it redirects a command to. */
+  const role = () => {
+    const owner = discovery.redirects ? discovery.otherOwner() : undefined;
+    return `${discovery.masterLink() ? "replica" : "master"} ${owner?.host ?? NOBODY}`;
+  };
+  return { peers, discovery, events, run, names, shard, role };
 }
 
 /** Returns a set of addresses. Nothing that they dial arrives outside the set, or the reverse. */
@@ -151,6 +156,8 @@ describe("for cluster clients,", () => {
     await world.clock.advance(100);
     // Each lists all nodes, so that its clients can ask any of them next.
     expect([await b.shard(), await c.shard()]).toEqual(["b ac", "c ab"]);
+    // Their commands wait for the election, and no client counts their keys twice.
+    expect([b.role(), c.role()]).toEqual(["replica -", "replica -"]);
   });
 
   test.each([
@@ -171,6 +178,31 @@ describe("for cluster clients,", () => {
   test("nodes that share a Redis address appear once", async () => {
     const { a, c } = await group([..."xxxyy"]);
     for (const node of [a, c]) expect(await node.shard()).toBe("x y");
+  });
+
+  test.each([
+    ["their own addresses", [..."abc"], ["master -", "replica a", "replica a"]],
+    ["the leader's address", [..."xxy"], ["master -", "master -", "replica x"]],
+    ["a leader without a Redis port", ["", "b", "c"], ["master -", "master -", "master -"]],
+  ])("followers with %s redirect only to another address", async (_, hosts, roles) => {
+    const { a, b, c } = await group(hosts);
+    expect([a.role(), b.role(), c.role()]).toEqual(roles);
+  });
+
+  test.each([
+    ["leader", 0, /^replica [bc]$/],
+    ["follower1", 1, /^replica a$/],
+  ])("%s redirects all commands once its disk has failed", async (nodeId, at, role) => {
+    const storages = new KeptStorages(newDirectory());
+    const options = { createStorage: storages.create, failoverMs: 2_000 };
+    const { world, a, b } = await group([..."abc"], options);
+    const failed = [a, b][at] as typeof a;
+    storages.fail(nodeId);
+    await world.outcome(world.write("key", "1").catch(() => {}));
+    await world.clock.advance(20_000);
+    expect(failed.role()).toMatch(role);
+    expect(failed.discovery.clusterDown).toBeDefined();
+    storages.closeAll();
   });
 
   test("a removed member is not listed, and names no owner", async () => {

@@ -119,6 +119,30 @@ test("without a leader, a timeout is nil only if no attempt is in doubt", async 
   expect(await world.outcome(sent)).toMatchObject({ outcome: "indeterminate" });
 });
 
+test("a wait that is made to expire pops nothing more", async () => {
+  const world = new WaitWorld();
+  const waiting = world.routed.start(0, WAIT);
+  await world.arrived();
+  waiting.expire?.();
+  expect(await world.outcome(waiting.answer)).toBeUndefined();
+  expect(world.held.size).toBe(0);
+});
+
+test("a wait in doubt still gets its element after it was made to expire", async () => {
+  const world = new WaitWorld();
+  const waiting = world.routed.start(0, WAIT);
+  await world.arrived();
+  world.leader = undefined;
+  world.network.cut(TO);
+  await world.untilHolds(() => world.held.size === 0);
+  waiting.expire?.();
+  world.leader = TO;
+  const wait = await world.arrived();
+  expect(wait.timeoutMs).toBe(0);
+  world.held.get(wait)?.(DONE);
+  expect(await world.outcome(waiting.answer)).toMatchObject({ node: "callee" });
+});
+
 test("a node needs only as many records as it has waits at one time", async () => {
   const world = new WaitWorld();
   const slots = new Set<string | undefined>();
