@@ -171,6 +171,7 @@ export const EXTENDED = [
   "test/process/torture/torture.test.ts",
   "test/redis/bits.test.ts",
   "test/redis/cluster/failover.test.ts",
+  "test/redis/cluster/redirects.test.ts",
   "test/redis/collections/compare.test.ts",
   "test/redis/collections/searches.test.ts",
   "test/redis/collections/transfer.test.ts",

@@ -151,7 +151,7 @@ export class Discovery {
     return () => this.#redirectWatchers.delete(changed);
   }
 
-  /** Whether this node follows a leader that its clients can't be sent to, and so takes its place. */
+  /** Whether this node takes the place of a leader that its clients can't be sent to. */
   get actsForLeader(): boolean {
     const leader = this.#leader();
     if (leader?.endpoint !== undefined) return this.#isOwn(leader.endpoint);
