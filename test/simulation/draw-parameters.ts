@@ -4,6 +4,7 @@ import { withBulkTransfer } from "./bulk/parameters.ts";
 import { between, chance, pick } from "./draw.ts";
 import { drawLoss, withLoss } from "./losses/parameters.ts";
 import { drawFreely, type Parameters, scheduleOf, withMemberChanges } from "./parameters.ts";
+import { drawPriorities } from "./priorities.ts";
 import { SCHEDULES, type Schedule, type ScheduleName } from "./schedules/schedules.ts";
 import { drawOldSlots } from "./upgrades.ts";
 
@@ -34,7 +35,8 @@ export function drawParameters(seed: number, requested?: ScheduleName | "none"):
   if (schedule === undefined || schedule === "none") {
     const random = createStream(seed, "changing members");
     const changes = chance(random, CHANGING);
-    return withBulkTransfer(changes ? withMemberChanges(drawn, random) : mayLoseWrites(drawn));
+    const varied = changes ? withMemberChanges(drawn, random) : mayLoseWrites(drawn);
+    return withBulkTransfer({ ...varied, priorities: drawPriorities(varied) });
   }
   const { needs }: Schedule = SCHEDULES[schedule];
   return { ...drawn, ...FOR_SCHEDULES, ...needs, schedule };

@@ -32,6 +32,8 @@ const GROUP_BUGS = {
   "copy-leads": "a copy of a single node's directory leads although MEMBERS names another founder",
   "busy-unaware": "a node's own slow commands hide a silent leader, and go on during an election",
   "laggard-leads": "a node that lags far behind campaigns although an up-to-date one could",
+  "successor-unnamed": "a leader that stops names no successor",
+  "priority-flaps": "a leader keeps handing over to a preferred node that can't take over",
   "arrival-order": BUG_EFFECTS["arrival-order"],
   "cancel-at-quorum": BUG_EFFECTS["cancel-at-quorum"],
   "counts-itself": BUG_EFFECTS["counts-itself"],

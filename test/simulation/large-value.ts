@@ -8,13 +8,12 @@ import { createStream } from "#playground/simulation/draw.ts";
 import type { Clients } from "./clients.ts";
 import { chance, logUniform, pick } from "./draw.ts";
 import { BYTES_PER_MS } from "./world/bandwidth.ts";
+import { hasShortDelays } from "./world/faulty-network.ts";
 import type { NodeMachine } from "./world/node-machine.ts";
 import type { SimulatedWorld } from "./world/simulated-world.ts";
 
 /** The fraction of the runs that have this phase. */
 const SHARE = 0.15;
-/** With longer delays, links time out and elections happen without any large value. */
-const DELAY_MS_MAX = 150;
 
 export interface LargeValueParts<M extends NodeMachine> {
   readonly clients: Clients;
@@ -36,8 +35,7 @@ export function playLargeValue<M extends NodeMachine>(
   const { network, machines, allMachines, parameters, trace } = world;
   const { clients, key, groupOf } = parts;
   const random = createStream(parameters.seed, "large value");
-  const { delayMs, spread } = parameters.network;
-  if (!chance(random, SHARE) || 2 * delayMs * (0.5 + spread) > DELAY_MS_MAX) return;
+  if (!chance(random, SHARE) || !hasShortDelays(parameters.network)) return;
   const leader = machines.find((machine) => groupOf(machine)?.leader);
   if (leader === undefined || world.violation) return;
   // A promotion that an operator asked for during the faults may still be decided.

@@ -113,6 +113,8 @@ export interface Parameters extends RunParameters<FaultName> {
   readonly writeQuorum: number;
   /** The timeout for automatic failover. If undefined, an operator has to promote a node. */
   readonly failoverMs?: number | undefined;
+  /** The LEADER_PRIORITY of each machine; undefined if all have the default. */
+  readonly priorities?: readonly number[] | undefined;
   readonly minDelayMs: number;
   readonly maxDelayMs: number;
   readonly transactions: TransactionParameters;

@@ -33,6 +33,7 @@ import { concludeChanges, haveMembersChanged } from "./members/conclusion.ts";
 import { makeMistake } from "./members/mistakes.ts";
 import { returnAfterLoss } from "./members/return-after-loss.ts";
 import type { Parameters } from "./parameters.ts";
+import { staysPreferred, untilPreferredLeads } from "./priorities.ts";
 import { Recovery } from "./recovery.ts";
 import { judge, resultOf, type SimulatedRun } from "./result.ts";
 import { restoreDisks } from "./rollback/restores.ts";
@@ -170,9 +171,13 @@ function simulate({ world, clients, hotKeys, faults, playsEpilogue }: Parts): nu
   const recover = () => {
     recovery.untilWritable();
     recovery.untilEqual();
+    untilPreferredLeads(world);
   };
   faults.completeUpgrades(recover, () => world.processes.map(({ node }) => node.featureLevel));
+  untilPreferredLeads(world);
   recovery.staysSettled();
+  untilPreferredLeads(world);
+  staysPreferred(world);
   if (playsEpilogue) {
     playLastingFaults(world, {
       connected,

@@ -111,6 +111,7 @@ const OF_NODES_AND_WORKERS = [
   "leader.deposed",
   "leader.handed_over",
   "leader.slow",
+  "leader.prefers",
   "leader.gave_up",
   "leader.lost",
   "leader.missing",

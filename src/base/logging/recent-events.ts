@@ -81,6 +81,7 @@ const SENTENCES: Partial<Record<LogEvent, string>> = {
   "leader.deposed": "The node stepped down, because epoch {promised} has begun.",
   "leader.handed_over": "The node handed over its leadership of epoch {epoch}.",
   "leader.slow": "The node is handing over to {follower}, because its commits take {commitMs}.",
+  "leader.prefers": "The node is handing over to {follower}, which has priority {priority}.",
   "leader.gave_up": "The node stepped down, because it could not commit writes.",
   "leader.lost": "The link to the leader {leader} broke.",
   "leader.missing": "No leader has contacted the node.",

@@ -29,6 +29,8 @@ export type InjectedBug =
   | "copy-leads"
   | "busy-unaware"
   | "laggard-leads"
+  | "successor-unnamed"
+  | "priority-flaps"
   | "arrival-order"
   | "cancel-at-quorum"
   | "counts-itself"

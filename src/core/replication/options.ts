@@ -41,6 +41,8 @@ export interface GroupSettings extends TombstoneSettings {
    * is off.
    */
   readonly failoverMs: number | undefined;
+  /** With automatic failover, the healthy voter with the highest priority leads. */
+  readonly leaderPriority: number;
   /** How many bytes may be in flight to one follower before replication to it pauses. */
   readonly linkQueueBytes: number;
   /** How many bytes of writes may be pending before new ones are rejected. */

@@ -22,6 +22,7 @@ import {
   keepsOtherData,
   type ReplicaReport,
 } from "../contracts/protocol/heartbeat.ts";
+import { LEADER_PRIORITY_DEFAULT } from "../contracts/protocol/leader-priority.ts";
 import { FEATURE_LEVEL_MIN, hasOldLevel } from "../contracts/protocol/protocol.ts";
 import { createEngine } from "../engine/engine.ts";
 import { generationOf } from "../entries/formats/epoch.ts";
@@ -50,6 +51,7 @@ const NO_GROUP = {
   autoJoin: false,
   defaultQuorum: undefined,
   failoverMs: undefined,
+  leaderPriority: LEADER_PRIORITY_DEFAULT,
   readLevel: undefined,
 } as const;
 

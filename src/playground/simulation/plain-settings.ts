@@ -1,3 +1,4 @@
+import { LEADER_PRIORITY_DEFAULT } from "#core/contracts/protocol/leader-priority.ts";
 import type { NodeSettings } from "#core/replication/options.ts";
 
 /**
@@ -9,6 +10,7 @@ export const PLAIN_SETTINGS = {
   autoJoin: false,
   defaultQuorum: undefined,
   failoverMs: undefined,
+  leaderPriority: LEADER_PRIORITY_DEFAULT,
   requestTimeoutMs: undefined,
   readLevel: undefined,
   maxMemoryBytes: undefined,

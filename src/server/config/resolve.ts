@@ -81,9 +81,11 @@ function resolveGroupNode(
   const { settings, notes } = resolveReplicas(parsed, given.failoverMs && 2 * given.failoverMs);
   const defaultQuorum = parsed.WRITE_QUORUM === undefined;
   const { autoJoin, note } = resolveAutoJoin(common, parsed);
+  const isUnused = parsed.LEADER_PRIORITY !== undefined && given.failoverMs === undefined;
+  const LEADER_PRIORITY = isUnused ? ` (unused without ${named("FAILOVER_TIMEOUT")})` : "";
   return {
     settings: { ...given, ...settings, role, writeQuorum: quorum.value, defaultQuorum, autoJoin },
-    notes: { ...notes, WRITE_QUORUM: quorum.note, AUTO_JOIN: note },
+    notes: { ...notes, WRITE_QUORUM: quorum.note, AUTO_JOIN: note, LEADER_PRIORITY },
   };
 }
 

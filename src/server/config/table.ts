@@ -9,6 +9,10 @@ import { DISCOVERY_MODES } from "#base/keyspace/discovery-modes.ts";
 import { adviceForPolicy, EVICTION_POLICIES } from "#base/keyspace/eviction.ts";
 import { formatBytes } from "#base/text/bytes.ts";
 import {
+  LEADER_PRIORITY_DEFAULT,
+  LEADER_PRIORITY_MAX,
+} from "#core/contracts/protocol/leader-priority.ts";
+import {
   FOLLOWERS_MAX,
   parseAddress,
   parseAddressList,
@@ -52,7 +56,14 @@ import {
   size,
   timeout,
 } from "./row.ts";
-import { parseChoice, parseDatabases, parseEvents, parseName, parsePort } from "./setting.ts";
+import {
+  parseChoice,
+  parseDatabases,
+  parseEvents,
+  parseName,
+  parsePort,
+  parseWhole,
+} from "./setting.ts";
 
 const BY_FIRST_WORKER = "set by the first worker";
 
@@ -317,6 +328,15 @@ export const SETTINGS = {
       "Enables automatic failover: a new leader is elected after this long without one, and " +
       "every node forwards requests to the leader when necessary. Use the same value on all " +
       "nodes of the group. A bare number is seconds.",
+    roles: GROUP_ROLES,
+  }),
+  LEADER_PRIORITY: setting(kind("number", parseWhole(0, LEADER_PRIORITY_MAX)), {
+    field: "leaderPriority",
+    default: LEADER_PRIORITY_DEFAULT,
+    meaning:
+      "Where the leader should be, from 0 to 100. With FAILOVER_TIMEOUT, the leader hands over " +
+      "to a voter with a higher priority once that voter has been healthy for 10s. Any voter " +
+      "can still be elected.",
     roles: GROUP_ROLES,
   }),
   READ_LEVEL: setting(choice("level", ["local", "linearizable"]), {

@@ -8,9 +8,11 @@ import { groupWait } from "./catch-up.ts";
 import {
   addressesOf,
   type Group,
+  hasPriorities,
   isFollowing,
   type Member,
   nameOf,
+  priorityOf,
   refusalsIn,
   uniqueName,
 } from "./group.ts";
@@ -30,7 +32,11 @@ export function groupOverview(group: Group): Overview {
   const members = [...group.members, ...(removed ? [removed] : [])].toSorted(
     (one, other) => place(one) - place(other),
   );
-  const nodes = members.map((member) => nodeOf(member, witness, uniqueName(member, members)));
+  const nodes = members.map((member) => {
+    const leaderPriority = hasPriorities(group) ? priorityOf(member) : undefined;
+    const node = nodeOf(member, witness, uniqueName(member, members));
+    return leaderPriority === undefined ? node : { ...node, leaderPriority };
+  });
   const nameAt = (address: string) => nodes.find((node) => node.address === address)?.name;
   const links = members.flatMap(({ address, status }) =>
     (status?.followers ?? []).flatMap((follower) => {

@@ -2,6 +2,7 @@
 
 import { isLoopback } from "#base/endpoints/loopback.ts";
 import type { FollowerStatus, StatusAnswer } from "#core/contracts/api/status.ts";
+import { LEADER_PRIORITY_DEFAULT } from "#core/contracts/protocol/leader-priority.ts";
 
 /** A node of the group, with its own status and the leader's view of it. */
 export interface Member {
@@ -147,4 +148,16 @@ export function leaderAmong<Node extends Pick<Member, "status">>(members: readon
   return members
     .filter(({ status }) => status?.role === "leader")
     .sort((a, b) => (b.status?.epoch ?? 0) - (a.status?.epoch ?? 0))[0];
+}
+
+/** The member's LEADER_PRIORITY, if it responds and has automatic failover. */
+export function priorityOf({ status }: Member): number | undefined {
+  return status?.automaticFailover ? (status.leaderPriority ?? LEADER_PRIORITY_DEFAULT) : undefined;
+}
+
+/** Whether priorities are worth showing, because some member's is not the default. */
+export function hasPriorities({ members }: Group): boolean {
+  return members.some(
+    (one) => (priorityOf(one) ?? LEADER_PRIORITY_DEFAULT) !== LEADER_PRIORITY_DEFAULT,
+  );
 }

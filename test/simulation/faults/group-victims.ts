@@ -58,7 +58,9 @@ export class GroupVictims extends Victims<Member> {
   }
 
   #empty(): Member[] {
-    return this.#world.machines.filter(({ empty, counts }) => empty && counts);
+    const { machines, parameters } = this.#world;
+    const isEnding = ({ leaving }: Member) => leaving && !parameters.durable;
+    return machines.filter((member) => member.counts && (member.empty || isEnding(member)));
   }
 }
 

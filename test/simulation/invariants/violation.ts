@@ -69,6 +69,7 @@ export const RULES = {
   busy: "a busy node notices a failure in time, and is not replaced while it reports progress",
   large: "a large value on slow links causes no election, and is sent once to each follower",
   prefers: "an election prefers an up-to-date node to one that lags far behind",
+  priority: "leadership settles on a healthy voter with the highest priority, and stays there",
   slow: "leadership leaves a slow disk for a much faster one, and otherwise stays",
   generation: "no generation is assigned twice or announced before it is stored",
   dropped: "a dropped replica is deleted in the transaction that records the drop",

@@ -138,7 +138,7 @@ function expectFastAndStable(stage: Stage): void {
 }
 
 /** Writes at whichever node leads, and returns the writes once they have their outcome. */
-function writeFor(stage: Stage, durationMs: number): readonly LoggedOperation[] {
+export function writeFor(stage: Stage, durationMs: number): readonly LoggedOperation[] {
   const { log, clientKeys } = stage.world;
   const first = log.operations.length;
   for (let count = 0; count * WRITE_EVERY_MS < durationMs; count++) {

@@ -40,7 +40,7 @@ const RULES = [
   ...["backwards", "held", "lost", "linearizable", "equal", "batch", "calm", "downtime"],
   ...["busy", "prefers", "order", "collection", "settled", "blocked", "forwarded", "confirmed"],
   ...["cached", "file", "counted", "absolute", "flush", "returned", "rejoined", "saved"],
-  "fresh",
+  ...["fresh", "priority"],
 ];
 
 test.each(WITH_BUG)("the schedule %s detects its injected bug", async (name, finds) => {

@@ -14,6 +14,7 @@ import * as files from "./files.ts";
 import * as flushes from "./flushes.ts";
 import * as forwarded from "./forwarded.ts";
 import * as gray from "./gray-failures.ts";
+import * as handovers from "./handovers.ts";
 import * as losses from "./losses.ts";
 import * as members from "./members.ts";
 import * as outages from "./outages.ts";
@@ -48,6 +49,9 @@ const SLOW_REPLICATION = { minDelayMs: 40, maxDelayMs: 60 };
 const LARGE_VALUES = { ...CLIENTS, valueLength: 100_000 };
 const AUTOMATIC = { ...THREE, failoverMs: 2_000 };
 const FIVE_AUTOMATIC = { ...AUTOMATIC, nodes: 5, writeQuorum: 2 };
+const PREFERS_1 = { ...AUTOMATIC, priorities: [1, 2, 1] };
+/** Node 0 stays the leader until it stops, and then names node 1. */
+const FIVE_NAME_1 = { ...FIVE_AUTOMATIC, priorities: [3, 2] };
 const NO_TOMBSTONES = { ...THREE, limits: { tombstoneMaxBytes: 0 } };
 /** Each batch fills a catch-up page. */
 const SMALL_PAGES = { ...THREE, limits: { catchUpBytes: 0, catchUpFits: true } };
@@ -158,6 +162,31 @@ export const SCHEDULES = {
   "slow-follower": { finds: undefined, needs: AUTOMATIC, play: gray.slowFollower },
   "idle-disk-recovers": { finds: undefined, needs: AUTOMATIC, play: gray.idleDiskRecovers },
   "all-disks-slow": { finds: undefined, needs: AUTOMATIC, play: gray.allDisksSlow },
+  "distant-follower": {
+    finds: "successor-unnamed",
+    needs: AUTOMATIC,
+    play: handovers.stopBesideDistantNode,
+  },
+  "successor-dies": { finds: undefined, needs: FIVE_NAME_1, play: handovers.successorDies },
+  "successor-late": { finds: undefined, needs: FIVE_NAME_1, play: handovers.successorComesLate },
+  "promotion-drains": { finds: undefined, needs: AUTOMATIC, play: handovers.promotionUnderLoad },
+  "preferred-leads": { finds: undefined, needs: PREFERS_1, play: handovers.preferredLeads },
+  "preferred-crashes": {
+    finds: undefined,
+    needs: PREFERS_1,
+    play: handovers.preferredKeepsCrashing,
+  },
+  "preferred-cannot-dial": {
+    finds: "priority-flaps",
+    needs: PREFERS_1,
+    play: handovers.preferredCannotDial,
+  },
+  "preferred-is-slow": { finds: undefined, needs: PREFERS_1, play: handovers.preferredIsSlow },
+  "election-prefers": {
+    finds: undefined,
+    needs: { ...AUTOMATIC, priorities: [3, 1, 2] },
+    play: handovers.electionPrefers,
+  },
   "stale-follower": { finds: "stale-caught-up", needs: NO_TOMBSTONES, play: stale.staleFollower },
   "stale-and-full": {
     finds: undefined,

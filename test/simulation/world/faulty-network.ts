@@ -44,6 +44,11 @@ export interface NetworkParameters {
   readonly reordering: number;
 }
 
+/** With longer delays, links time out and elections happen without any fault. */
+export function hasShortDelays({ delayMs, spread }: NetworkParameters): boolean {
+  return 2 * delayMs * (0.5 + spread) <= 150;
+}
+
 /** Intercepts each message as it is sent. It can change it, or return undefined to drop it. */
 export type Tamper = (message: PeerMessage, from: number, to: number) => PeerMessage | undefined;
 

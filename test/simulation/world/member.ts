@@ -27,10 +27,13 @@ import type { ForgottenLeaders } from "../invariants/forgotten-leaders.ts";
 import { LeftTimers } from "../invariants/left-timers.ts";
 import type { Proposals } from "../invariants/proposals.ts";
 import type { Parameters } from "../parameters.ts";
+import { priorityAt } from "../priorities.ts";
 import type { Upgrades } from "../upgrades.ts";
 import type { InspectedDisk } from "./inspected-disk.ts";
 import { memorySettingsOf } from "./memory-limits.ts";
 import { exit } from "./node-machine.ts";
+
+const HAND_OVER_MS = 2_000;
 
 /** The parts of the world that a member uses. */
 export interface Surroundings extends GroupWorld {
@@ -51,7 +54,7 @@ export interface Surroundings extends GroupWorld {
 
 export class Member extends GroupMachine {
   declare disk: InspectedDisk | undefined;
-  readonly leaving = false;
+  leaving = false;
   readonly #world: Surroundings;
   readonly #timers: LeftTimers;
   /** Whether some node may rely on its data or its votes. */
@@ -94,9 +97,16 @@ export class Member extends GroupMachine {
 
   leave(): void {
     const { process } = this;
-    process?.gate.run(() => {
-      process.node.stop();
-      this.world.clock.endOfTurn(() => exit(this, process, process.node, this.#timers));
+    if (process === undefined || this.leaving) return;
+    const { node, gate } = process;
+    const stop = () => {
+      node.stop();
+      this.world.clock.endOfTurn(() => exit(this, process, node, this.#timers));
+    };
+    gate.run(() => {
+      this.leaving = node.settings.failoverMs !== undefined && node.group.leader !== undefined;
+      if (this.leaving) void node.handOver(HAND_OVER_MS).then(stop);
+      else stop();
     });
   }
 
@@ -157,6 +167,7 @@ export class Member extends GroupMachine {
 
   protected override died(process: SimulatedProcess): void {
     super.died(process);
+    this.leaving = false;
     this.#world.bulk.died(this, process);
     this.#world.died(this);
   }
@@ -203,6 +214,7 @@ function settingsOf(world: Surroundings, { slot, address, autoJoin }: Member): N
     shareAfterMs: parameters.forwarded.shareAfterMs,
     ...memorySettingsOf(parameters, slot),
     failoverMs,
+    leaderPriority: priorityAt(parameters, slot),
     featureLevelMax: world.upgrades.levelMaxAt(slot),
   };
 }

@@ -134,6 +134,7 @@ const byType: { [Type in PeerMessage["type"]]: fc.Arbitrary<PeerMessage & { type
     asksToJoin: fc.boolean(),
     build: fc.option(uint32.map(String), { nil: undefined }),
     hasDisk: fc.boolean(),
+    leaderPriority: fc.nat(100),
     featureLevelMax: fc.nat(255),
     protocolRevision: fc.nat(255),
     node: name,

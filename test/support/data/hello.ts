@@ -13,6 +13,7 @@ export function helloOf(node: string, changes: Partial<HelloMessage> = {}): Hell
     asksToJoin: false,
     build: undefined,
     hasDisk: false,
+    leaderPriority: 1,
     featureLevelMax: FEATURE_LEVEL_MAX,
     protocolRevision: PROTOCOL_REVISION,
     ...changes,

@@ -74,6 +74,7 @@ const NODE = object({
   epoch: orNull(whole(1)),
   lagEntries: orNull(whole(0, "How many writes it lacks, according to its leader or primaries.")),
   catchUp: rare(CATCH_UP),
+  leaderPriority: rare(whole(10, "Its LEADER_PRIORITY, if any member's is not the default.")),
   keys: orNull(whole(100)),
   memory: orNull(object({ usedBytes: real(52_000_000), limitBytes: whole(268_435_456) })),
   evictedKeys: orNull(whole(0, "How many keys it has evicted since it started.")),

@@ -150,6 +150,7 @@ export const MEMBER_STATUS = {
   ),
   ledLast: optional(flag(true, "Whether the node's state comes from an epoch that it led itself.")),
   automaticFailover: optional(flag(false, "Whether FAILOVER_TIMEOUT is set.")),
+  leaderPriority: rare(whole(1, "The node's LEADER_PRIORITY, if it has FAILOVER_TIMEOUT.")),
   storageFailed: optional(flag(false, "Whether the node's disk is full or failing.")),
   ...PROCESS,
 };

@@ -2,13 +2,13 @@
  * Encodes the `hello` message. It has the same four strings in every release, so that any node can
  * be told why it is refused. Most of its fields are sent as markers around the `instance` string:
  *
- *   [calls~|topics~]INSTANCE[~B<build>][~C<cluster>][~D][~J]~R<revision>~L<level>~4~2
+ *   [calls~|topics~]INSTANCE[~B<build>][~C<cluster>][~D][~J][~P<priority>]~R<revision>~L<level>~4~2
  *
- * Append a new fact as a field, and read it only if bytes are left. A node ignores whatever follows
- * the fields that it knows.
+ * A node ignores the markers that it does not know, and whatever follows the four strings.
  */
 
 import type { Codec } from "#base/encoding/codec.ts";
+import { LEADER_PRIORITY_DEFAULT } from "./leader-priority.ts";
 import type { HelloMessage, LinkPurpose } from "./messages.ts";
 
 type MarkedFacts = Omit<HelloMessage, "type" | "cluster" | "node" | "address">;
@@ -17,6 +17,7 @@ type MarkedFacts = Omit<HelloMessage, "type" | "cluster" | "node" | "address">;
 const START = /^(?:checking~)?(?:(calls|topics)~)?([^~]*)/;
 const BUILD_MARK = /~B(\d+)~/;
 const CLUSTER_MARK = /~C([^~]+)~/;
+const PRIORITY_MARK = /~P(\d+)~/;
 const REVISION_MARK = /~R(\d+)~/;
 const LEVEL_MARK = /~L(\d+)~4~2$/;
 
@@ -28,6 +29,7 @@ function toMarkedInstance(facts: MarkedFacts): string {
     facts.clusterId === undefined ? "" : `~C${facts.clusterId}`,
     facts.hasDisk ? "~D" : "",
     facts.asksToJoin ? "~J" : "",
+    facts.leaderPriority === LEADER_PRIORITY_DEFAULT ? "" : `~P${facts.leaderPriority}`,
     `~R${facts.protocolRevision}`,
     `~L${facts.featureLevelMax}~4~2`,
   ].join("");
@@ -46,6 +48,7 @@ export function fromMarkedInstance(text: string): MarkedFacts {
     clusterId: CLUSTER_MARK.exec(text)?.[1],
     hasDisk: text.includes("~D~"),
     asksToJoin: text.includes("~J~"),
+    leaderPriority: Number(PRIORITY_MARK.exec(text)?.[1] ?? LEADER_PRIORITY_DEFAULT),
     featureLevelMax: Number(LEVEL_MARK.exec(text)?.[1] ?? 0),
     protocolRevision: Number(REVISION_MARK.exec(text)?.[1] ?? 0),
   };

@@ -60,6 +60,8 @@ export interface HelloMessage {
   /** The ID of a worker's cluster, or on a `calls` link the ID of a member's group. */
   readonly clusterId?: string | undefined;
   readonly hasDisk: boolean;
+  /** The sender's LEADER_PRIORITY. */
+  readonly leaderPriority: number;
   /** The highest feature level that the sender supports. */
   readonly featureLevelMax: number;
   /** The sender's PROTOCOL_REVISION, or 0 if it sent none. */
@@ -112,9 +114,9 @@ export interface PreVoteMessage {
   /** The receiver's replica number (see AssignedReplica); 0 without a controller. */
   readonly copy: number;
   /**
-   * The generation that the sender is assigned to lead; 0 without a controller. A leader of an
-   * older generation stops accepting writes, and replies when its pending writes commit or time
-   * out.
+   * The generation that the sender is assigned to lead, or about to lead after `kvnode promote`;
+   * otherwise 0. A leader of an older generation stops accepting writes, and replies when its
+   * pending writes commit or time out.
    */
   readonly generation: number;
   /**
@@ -212,7 +214,7 @@ export interface PositionsMessage extends OfEpoch {
   readonly positions: KnownPositions;
 }
 
-/** Tells the followers who succeeds a leader that is being removed. The message has no answer. */
+/** Tells the followers who succeeds a leader that hands over. The message has no answer. */
 export interface CampaignMessage extends OfEpoch {
   readonly type: "campaign";
   /**

@@ -161,9 +161,11 @@ export class Acceptor {
     if (defers === true) {
       this.#roles.campaignEarly();
     }
-    // Generations exist only in a partitioned cluster, where `copy` is above 0. Elsewhere, ignore
-    // the generation that the peer sent.
-    this.#roles.handOverBefore(this.#state.record.copy > 0 ? generation : 0, () => {
+    // Without a controller, only a promoted member of this group may pause the leader's writes.
+    const { copy, identity } = this.#state.record;
+    const isMember =
+      copy > 0 || (positions !== undefined && positions.groupId === identity?.groupId);
+    this.#roles.handOverBefore(isMember ? generation : 0, () => {
       const { leader, options } = this.#state;
       if (leader?.handsOver === true && options.disk.status.slow) {
         // Reply without waiting for the slow disk, because the successor is waiting for this reply.

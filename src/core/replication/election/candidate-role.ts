@@ -213,8 +213,9 @@ export class CandidateRole {
     }
     candidate.stop();
     this.candidate = undefined;
-    const { manual, links, leaderClock } = candidate;
-    this.#parts.onElected({ ...won, identity, links, manual, leaderClock });
+    const { manual, links, leaderClock, campaign } = candidate;
+    const wasNamed = campaign.successor === true;
+    this.#parts.onElected({ ...won, identity, links, manual, wasNamed, leaderClock });
     this.#promotion?.resolve();
     this.#promotion = undefined;
   }

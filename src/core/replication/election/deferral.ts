@@ -8,6 +8,7 @@ import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
 import type { StateMessage } from "../../contracts/protocol/messages.ts";
 import type { VoteState } from "../../contracts/protocol/replica-state.ts";
 import { memberAt } from "../../entries/group/membership.ts";
+import type { PeerLink } from "../../links/peer-link.ts";
 import type { PeerLinks } from "../../links/peer-links.ts";
 import type { GroupView } from "./hosts.ts";
 import { advantageOf, type Contender } from "./preference.ts";
@@ -38,12 +39,12 @@ export class Deferral {
     { state, links }: { readonly state: GroupView; readonly links: PeerLinks },
     onPreferred: (slot: number) => void,
   ): boolean {
-    const { clock, disk, failoverMs, logger } = state.options;
-    const own: Contender = { voteState: state.voteState, disk: disk.status };
+    const { clock, failoverMs, logger } = state.options;
+    const own = ownContender(state);
     const better = [...answers]
       .filter(([, { identity }]) => identity?.groupId === state.record.identity?.groupId)
       .filter(([slot, { voteState }]) => mayLead(slot, voteState))
-      .map(([slot, { voteState }]) => ({ slot, voteState, disk: links.at(slot)?.disk }))
+      .map(([slot, { voteState }]) => ({ slot, ...contenderAt(links.at(slot), voteState) }))
       .filter((other) => advantageOf(other, own) !== undefined);
     const [first] = better;
     if (first === undefined || INJECTED_BUG === "laggard-leads") {
@@ -68,6 +69,14 @@ export class Deferral {
     }
     return true;
   }
+}
+
+export function ownContender({ voteState, options }: GroupView): Contender {
+  return { voteState, disk: options.disk.status, priority: options.leaderPriority };
+}
+
+export function contenderAt(link: PeerLink | undefined, voteState: VoteState): Contender {
+  return { voteState, disk: link?.disk, priority: link?.peer?.leaderPriority ?? 0 };
 }
 
 /**

@@ -11,8 +11,8 @@ import type { LeaderClock } from "../clock/leader-clock.ts";
 import { GroupLeader } from "../leader/group-leader.ts";
 import { see } from "../votes.ts";
 import type { LeaderRoleHost } from "./hosts.ts";
-import { SlowLeader } from "./slow-leader.ts";
 import type { Inherited } from "./state-merge.ts";
+import { Succession } from "./succession.ts";
 
 /** What a successful candidate passes on once its new state is stored. */
 export interface Elected {
@@ -23,6 +23,8 @@ export interface Elected {
   readonly bootstrapped: boolean;
   /** Whether an operator started the election. */
   readonly manual: boolean;
+  /** Whether the previous leader named this node as its successor. */
+  readonly wasNamed: boolean;
   /** The candidate's links, which now belong to the leader. */
   readonly links: PeerLinks;
   readonly leaderClock: LeaderClock;
@@ -46,8 +48,7 @@ export class LeaderRole {
   retired = false;
   readonly #parts: LeaderRoleParts;
   readonly #state: LeaderRoleHost;
-  /** Undefined if automatic failover is off. */
-  readonly #slowLeader: SlowLeader | undefined;
+  readonly #succession: Succession;
   /**
    * Set from a manual election until the leader first has a quorum. Until then, the leader does not
    * step down for lack of a quorum, so that the operator has time to lower it.
@@ -60,9 +61,7 @@ export class LeaderRole {
   constructor(parts: LeaderRoleParts) {
     this.#parts = parts;
     this.#state = parts.state;
-    const { failoverMs, copy } = parts.state.options;
-    const isAutomatic = failoverMs !== undefined && copy === 0;
-    this.#slowLeader = isAutomatic ? new SlowLeader(parts.state, failoverMs) : undefined;
+    this.#succession = new Succession(parts.state);
   }
 
   start({ links: voterLinks, leaderClock, ...elected }: Elected): void {
@@ -84,6 +83,7 @@ export class LeaderRole {
     const links =
       assignment === undefined && areSame ? voterLinks : this.#parts.linksTo(members, slot);
     this.links = links;
+    this.#succession.elected(elected.wasNamed);
     const leader = new GroupLeader(
       {
         ...inherited,
@@ -103,7 +103,7 @@ export class LeaderRole {
         leaderClock,
         host: state,
         fenced: (promised) => this.#fenced(promised),
-        handOverTo: (follower) => this.#handOverTo(follower),
+        handOver: () => this.#handOverIfPossible(),
       },
     );
     state.startLeading(leader);
@@ -148,26 +148,26 @@ export class LeaderRole {
     }
   }
 
-  /** With automatic failover, a leader with a slow disk makes way for a much faster follower. */
-  checkDisk(): void {
-    const { leader } = this.#state;
-    if (leader && this.links && this.#slowLeader?.shouldHandOver(leader, this.links)) {
-      this.handOver();
-    }
+  /** With automatic failover, a leader makes way for a follower that should lead instead. */
+  checkSuccession(): void {
+    const { leader, options } = this.#state;
+    const { failoverMs, copy } = options;
+    if (!leader || !this.links || failoverMs === undefined || copy > 0 || leader.handsOver) return;
+    if (this.#succession.isDue(leader, this.links, failoverMs)) this.#handOver();
   }
 
-  /** Commits the pending writes and steps down for good, so that a successor is elected at once. */
+  /** Hands over for good, because the process is shutting down. */
   retire(): void {
     this.retired = true;
     this.#state.follower.leave();
-    this.handOver();
+    this.#handOver();
   }
 
   /** Commits the pending writes, steps down and calls back, unless the leader is deposed first. */
-  handOver(steppedDown?: () => void): void {
+  drainAndStepDown(steppedDown: () => void): void {
     this.#whenDrained(() => {
       this.stepDown();
-      steppedDown?.();
+      steppedDown();
     });
   }
 
@@ -197,25 +197,36 @@ export class LeaderRole {
     state.schedule();
   }
 
-  #handOverTo(follower: number): void {
-    const { leader, options } = this.#state;
-    if (leader === undefined || leader.handsOver) {
-      return;
-    }
-    this.#whenDrained(() => {
-      const successor = this.links?.slotOf(follower) ?? 0;
-      for (const peer of this.links?.peers ?? []) {
-        peer.send({ type: "campaign", group: options.group, epoch: leader.epoch, successor });
+  #handOverIfPossible(): boolean {
+    const { leader } = this.#state;
+    if (!leader || !this.links || !this.#succession.successor(leader, this.links)) return false;
+    if (!leader.handsOver) this.#handOver();
+    return true;
+  }
+
+  /**
+   * Commits the pending writes, names a successor and steps down. The choice comes last, because a
+   * follower may fail meanwhile. Without an up-to-date voter, an ordinary election follows.
+   */
+  #handOver(): void {
+    this.#whenDrained((leader) => {
+      const { links } = this;
+      const successor = links && this.#succession.successor(leader, links)?.slot;
+      const { group } = this.#state.options;
+      if (successor !== undefined && INJECTED_BUG !== "successor-unnamed") {
+        for (const peer of links?.peers ?? []) {
+          peer.send({ type: "campaign", group, epoch: leader.epoch, successor });
+        }
       }
       this.stepDown();
     });
   }
 
-  #whenDrained(stepDown: () => void): void {
+  #whenDrained(stepDown: (leader: GroupLeader) => void): void {
     const { leader } = this.#state;
     leader?.handOver(() => {
       if (this.#state.leader === leader && !this.#stopped) {
-        stepDown();
+        stepDown(leader);
       }
     });
   }

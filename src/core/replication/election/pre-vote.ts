@@ -11,6 +11,7 @@ import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
 import type { GroupIdentity } from "../../contracts/protocol/group-record.ts";
 import type { StateMessage } from "../../contracts/protocol/messages.ts";
 import { hasData } from "../../contracts/protocol/replica-state.ts";
+import { generationOf } from "../../entries/formats/epoch.ts";
 import { isVoter } from "../../entries/group/membership.ts";
 import type { Link } from "../../links/network.ts";
 import { SILENCE_MAX_MS } from "../../links/peer-connection.ts";
@@ -24,9 +25,10 @@ import * as advice from "../membership/advice.ts";
 import { addressesIn } from "../membership/replies.ts";
 import { type Answers, decideBootstrap, emptyNeeded, obstacleToBootstrap } from "./bootstrap.ts";
 import { addressesOf, type Campaign, copyOf, newVoteCount } from "./campaign.ts";
-import { Deferral } from "./deferral.ts";
+import { contenderAt, Deferral, ownContender } from "./deferral.ts";
 import type { GroupView } from "./hosts.ts";
-import { anotherLeads, ledWithoutThisNode, notMember, whyUnsafe } from "./refusals.ts";
+import { outranks } from "./preference.ts";
+import { anotherLeads, ledWithoutThisNode, notMember, outranked, whyUnsafe } from "./refusals.ts";
 import { electionTimeouts } from "./timeouts.ts";
 import { newestMembership } from "./vote-count.ts";
 
@@ -72,6 +74,8 @@ export class PreVote {
   readonly #deferral: Readonly<Deferral> = new Deferral();
   /** When part of a large message from the previous leader last arrived. */
   #leaderSentAtMs = Number.NEGATIVE_INFINITY;
+  /** The leader that a manual campaign has asked to commit its pending writes, and when. */
+  #drain: { readonly slot: number; readonly generation: number; readonly atMs: number } | undefined;
 
   constructor(options: PreVoteOptions) {
     this.#options = options;
@@ -124,10 +128,11 @@ export class PreVote {
     const { group } = state.options;
     const slot = links.slotOf(index);
     const copy = copyOf(campaign, slot);
-    const generation = campaign.assigned?.generation ?? 0;
+    const generation = (slot === this.#drain?.slot ? this.#drain : campaign.assigned)?.generation;
     const defers = slot === this.#deferral.preferred;
     const positions = state.knownPositions;
-    links.peers[index]?.send({ type: "preVote", group, copy, generation, defers, positions });
+    const preVote = { group, copy, generation: generation ?? 0, defers, positions };
+    links.peers[index]?.send({ type: "preVote", ...preVote });
   }
 
   /** Queries the members again that still had a leader when they replied. */
@@ -160,18 +165,71 @@ export class PreVote {
   /** Returns the candidate's next step, or undefined if it is too early to decide. */
   decide(): PreVoteResult | undefined {
     const { campaign, state } = this.#options;
+    if (this.#drain !== undefined) return this.#isDrained ? { step: "vote" } : undefined;
     const result = this.#decideAlone();
     if (result?.step === "fail" && this.#awaitsHandshake(HANDSHAKE_STEP_MS)) return undefined;
-    if (result?.step !== "vote" || campaign.automatic !== true) {
+    const isAutomatic = state.options.failoverMs !== undefined;
+    if (result?.step === "vote" && campaign.manual?.force === false && isAutomatic) {
+      return this.#takeOver();
+    }
+    if (result?.step !== "vote" || campaign.automatic !== true || this.#isStillNamed) {
       this.#deferral.end();
       return result;
     }
-    // A candidate with a slow disk waits for all replies, to find a faster member. Other candidates
-    // need not wait, because any quorum that replies includes an up-to-date member.
-    const mayFindFaster = state.options.disk.status.slow && this.#waitsForMore;
     const tell = (slot: number) => this.query(this.#options.links.indexOf(slot));
     const defers = this.#deferral.waits(this.#answers, this.#options, tell);
-    return defers || mayFindFaster ? undefined : result;
+    return defers || this.#mayFindBetter ? undefined : result;
+  }
+
+  /** Whether the last leader has named this node, and so has compared the members already. */
+  get #isStillNamed(): boolean {
+    const { campaign, state } = this.#options;
+    const isNewer = ({ voteState }: StateMessage) => voteState.syncedEpoch > state.kept.epoch;
+    return campaign.successor === true && !this.#answers.values().some(isNewer);
+  }
+
+  /**
+   * Whether a member that has yet to reply may have a faster disk, or is known to have a higher
+   * priority. Newer data needs no wait, because any quorum includes an up-to-date member.
+   */
+  get #mayFindBetter(): boolean {
+    const { state, links } = this.#options;
+    const { disk, leaderPriority } = state.options;
+    const isPreferred = (link: PeerLink | undefined) =>
+      link?.connected === true && (link.peer?.leaderPriority ?? 0) > leaderPriority;
+    const isWanted = disk.status.slow || this.#silent.some((slot) => isPreferred(links.at(slot)));
+    return isWanted && this.#waitsForMore;
+  }
+
+  /**
+   * Decides for a promotion that would succeed. A running leader is first asked to commit its
+   * pending writes, so that none of them becomes indeterminate.
+   */
+  #takeOver(): PreVoteResult | undefined {
+    const { state, links } = this.#options;
+    const link = links.peers.find(({ slot, peer }) => {
+      const reply = this.#answers.get(slot);
+      const led = reply !== undefined && reply.voteState.led === reply.promised;
+      return led && reply.leader === peer?.address;
+    });
+    const reply = link && this.#answers.get(link.slot);
+    if (link === undefined || reply === undefined) return { step: "vote" };
+    const [leader, own] = [contenderAt(link, reply.voteState), ownContender(state)];
+    if (outranks(leader, own)) {
+      return { step: "fail", reason: outranked(link.address, leader.priority, own.priority) };
+    }
+    const generation = generationOf(reply.promised) + 1;
+    this.#drain = { slot: link.slot, generation, atMs: this.#elapsedMs };
+    this.#answers.delete(link.slot);
+    this.query(links.indexOf(link.slot));
+    return undefined;
+  }
+
+  /** Whether the leader has committed its pending writes, or has had enough time for that. */
+  get #isDrained(): boolean {
+    const { slot = -1, atMs = 0 } = this.#drain ?? {};
+    const allowanceMs = slowDiskAllowanceMs(this.#options.links.at(slot)?.disk);
+    return this.#answers.has(slot) || this.#elapsedMs - atMs >= LAST_LEADER_MS + allowanceMs;
   }
 
   /** Decides the next step, without checking whether another member would make a better leader. */

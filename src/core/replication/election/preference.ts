@@ -1,34 +1,52 @@
 /**
- * Decides whether another member would make a clearly better leader than a candidate. Any member
+ * Decides which member would make the better leader, in an election and in a handover. Any member
  * can lead safely, but one that lags must first fetch what it lacks, and one with a slow disk holds
- * up every write. This file is pure; deferral.ts acts on the result.
+ * up every write. Priorities count only after that. This file is pure; deferral.ts and
+ * succession.ts act on the results.
  */
 
+import { maxOf, minOf } from "#base/structures/arrays.ts";
 import { type DiskStatus, isMuchFaster } from "../../contracts/protocol/disk.ts";
-import type { VoteState } from "../../contracts/protocol/replica-state.ts";
+import { hasData, type VoteState } from "../../contracts/protocol/replica-state.ts";
 
 /**
  * A candidate may lack this many sequence numbers and still count as up to date. The limit is low
  * because one sequence number can stand for a large batch.
  */
 export const LAG_MAX = 16;
+/** A follower is near if its round trip is at most twice the shortest one, plus this much. */
+const NEAR_MS = 5;
 
 /** What a member's suitability depends on. */
 export interface Contender {
   readonly voteState: VoteState;
   /** The member's disk status; undefined until the member has answered a ping. */
   readonly disk: DiskStatus | undefined;
+  readonly priority: number;
 }
 
-export type Advantage = "newer data" | "a faster disk";
+export type Advantage = "newer data" | "a faster disk" | "a higher priority";
 
 /** Returns what makes `other` a clearly better leader than `own`, if anything. */
 export function advantageOf(other: Contender, own: Contender): Advantage | undefined {
   if (isAhead(other.voteState, own.voteState)) {
     return "newer data";
   }
-  const isFaster = own.disk?.slow === true && isMuchFaster(other.disk, own.disk);
-  return isFaster && !isAhead(own.voteState, other.voteState) ? "a faster disk" : undefined;
+  if (isAhead(own.voteState, other.voteState)) {
+    return undefined;
+  }
+  if (own.disk?.slow === true && isMuchFaster(other.disk, own.disk)) {
+    return "a faster disk";
+  }
+  // The last leader campaigns by itself if it can. It may be shutting down, so do not wait for it.
+  const ledLast = other.voteState.led === other.voteState.syncedEpoch;
+  return outranks(other, own) && !ledLast ? "a higher priority" : undefined;
+}
+
+/** Whether `other` has the higher priority, and neither its data nor its disk overrules that. */
+export function outranks(other: Contender, own: Contender): boolean {
+  const isSlower = other.disk !== undefined && isMuchFaster(own.disk, other.disk);
+  return other.priority > own.priority && hasData(other.voteState) && !isSlower;
 }
 
 /**
@@ -49,4 +67,37 @@ function isAhead(other: VoteState, own: VoteState): boolean {
  */
 function completeUpTo({ led, syncedEpoch, sequence, watermark }: VoteState): number {
   return led === syncedEpoch ? sequence : watermark;
+}
+
+/** An up-to-date voter, as its leader sees it. */
+export interface Successor extends Pick<Contender, "disk" | "priority"> {
+  /** Whether the disk of the leader, or of another up-to-date voter, is much faster. */
+  readonly isOutpaced: boolean;
+  /** Whether its acknowledgements or its pongs are overdue. */
+  readonly isLate: boolean;
+  readonly roundTripMs: number;
+  readonly healthySinceMs: number;
+}
+
+/** Returns the voter that should succeed a leader with this disk. */
+export function bestSuccessor<Voter extends Successor>(
+  voters: readonly Voter[],
+  own: DiskStatus,
+): Voter | undefined {
+  let best = highest(voters, ({ disk }) => own.slow && isMuchFaster(disk, own));
+  best = highest(best, ({ isOutpaced }) => !isOutpaced);
+  best = highest(best, ({ isLate }) => !isLate);
+  best = highest(best, ({ priority }) => priority);
+  const roundTripsMs = best.map(({ roundTripMs }) => roundTripMs);
+  const nearMs = 2 * minOf(roundTripsMs) + NEAR_MS;
+  best = highest(best, ({ roundTripMs }) => roundTripMs <= nearMs);
+  // In a rolling restart, the voter that returned last has had its turn, and will stay.
+  return highest(best, ({ healthySinceMs }) => healthySinceMs)[0];
+}
+
+/** Returns the items that share the highest score. */
+function highest<Item>(items: readonly Item[], scoreOf: (item: Item) => number | boolean): Item[] {
+  const scores = items.map((item) => Number(scoreOf(item)));
+  const top = maxOf(scores);
+  return items.filter((_, at) => scores[at] === top);
 }

@@ -141,6 +141,17 @@ export function notVoter(): KvError {
   });
 }
 
+/** A promotion would not last, because the leader has a higher priority. */
+export function outranked(leader: string, priority: number, own: number): KvError {
+  return refusal(
+    "unsafe",
+    `The leader ${leader} would take the leadership back, because its ` +
+      `${named("LEADER_PRIORITY")} is ${priority} and this node's is ${own}; stop the leader, ` +
+      "which hands over, or restart this node with a priority that is at least as high.",
+    { missing: [], needed: 0 },
+  );
+}
+
 /** Another candidate or another `promote` request came first. */
 export function superseded(): KvError {
   return refusal(

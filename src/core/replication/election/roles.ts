@@ -52,8 +52,11 @@ export class Roles {
    * leads.
    */
   #expectsSuccessor = false;
-  /** The leader, or the candidate with this node's vote, that the election timer waits for. */
-  #awaited: FollowedLeader | undefined;
+  /**
+   * The node that the election timer waits for: the leader, the candidate with this node's vote, or
+   * a named successor, which has no link yet.
+   */
+  #awaited: { readonly address: string; readonly link?: Link } | undefined;
   #settingsChecked = false;
   #stopped = false;
 
@@ -108,7 +111,7 @@ export class Roles {
     leader?.tick();
     this.candidate?.tick();
     this.#leaderRole.checkQuorum();
-    this.#leaderRole.checkDisk();
+    this.#leaderRole.checkSuccession();
     this.#checkSettings();
     this.#considerCampaign();
   }
@@ -151,23 +154,36 @@ export class Roles {
 
   /** Called when the leader has named the slot of its successor, and is about to step down. */
   successorNamed(slot: number): void {
+    const { record, roster } = this.#state;
+    const isOwn = slot === record.slot;
+    const named = isOwn ? undefined : roster.members.find((member) => member.slot === slot);
     this.#expectsSuccessor = true;
-    if (slot === this.#state.record.slot) {
-      // Campaign only after this turn is stored, because the leader's last entries may be in its
-      // inbox.
-      this.#state.afterwards(() => this.#succeed());
-    }
+    this.#awaited = named && { address: named.address };
+    // Campaign only after this turn is stored, because the leader's last entries may be in its
+    // inbox.
+    if (isOwn) this.#state.afterwards(() => this.#succeed());
+  }
+
+  /** The address of the named successor, until a candidate or leader makes contact. */
+  get successorAddress(): string | undefined {
+    return this.#awaited?.link === undefined ? this.#awaited?.address : undefined;
   }
 
   /**
-   * Campaigns at once because the leader has asked this node to succeed it. If the campaign fails,
-   * the old leader resumes.
+   * Campaigns at once because the leader has asked this node to succeed it. With automatic failover
+   * the campaign is automatic, so that a successor that comes too late can't depose another leader.
+   * Without it, the old leader resumes if the campaign fails.
    */
   #succeed(): void {
-    const { roster, leader, empty } = this.#state;
-    if (leader === undefined && !empty && !this.#stopped && !this.#leaderRole.retired) {
-      const campaign = campaignAmong(this.#state, roster.place, { manual: { force: false } });
+    const state = this.#state;
+    const { roster, leader, empty } = state;
+    if (leader !== undefined || empty || this.#stopped || this.#leaderRole.retired) return;
+    if (this.#electionTimer === undefined) {
+      const campaign = campaignAmong(state, roster.place, { manual: { force: false } });
       this.#candidateRole.promote({ ...campaign, successor: true }).catch(() => {});
+    } else if (this.candidate === undefined) {
+      this.#candidateRole.start({ ...campaignAmong(state, roster.place), successor: true });
+      this.#candidateRole.candidate?.hurry();
     }
   }
 
@@ -199,7 +215,7 @@ export class Roles {
     if (leader === undefined) {
       this.#campaignIfAssigned();
     } else {
-      this.#leaderRole.handOver(() => this.#campaignIfAssigned());
+      this.#leaderRole.drainAndStepDown(() => this.#campaignIfAssigned());
     }
   }
 
@@ -212,10 +228,13 @@ export class Roles {
     if (this.#expectsSuccessor || lastHeardMs === Number.NEGATIVE_INFINITY) {
       // If a successor was named, wait a full timeout. A rival could otherwise depose the successor
       // right after its election, which would fail the successor's writes.
-      if (this.#expectsSuccessor) timer?.reset();
-      else timer?.left();
+      if (this.#expectsSuccessor) {
+        timer?.reset();
+      } else {
+        timer?.left();
+        this.#awaited = undefined;
+      }
       this.#expectsSuccessor = false;
-      this.#awaited = undefined;
       timer?.whenDue(() => this.#considerCampaign());
     } else {
       timer?.lost(lastHeardMs, this.#rank);

@@ -70,8 +70,8 @@ export interface GroupLeaderOptions extends GroupOptions {
   readonly leaderClock: LeaderClock;
   /** Called when a follower has voted in this higher epoch, which deposes the leader. */
   fenced(promised: number): void;
-  /** Commits the pending writes, asks the follower with this index to campaign, and steps down. */
-  handOverTo(follower: number): void;
+  /** Begins a handover to the best successor. Returns false if no voter is up to date. */
+  handOver(): boolean;
 }
 
 /** The dependencies shared by all components of a leader. */

@@ -241,19 +241,13 @@ export class MemberChanges {
   }
 
   /**
-   * Hands leadership to the most advanced follower. A leader must stay among the new voters, so
-   * only another leader can remove this node.
+   * Hands the leadership over. A leader must stay among the new voters, so only another leader can
+   * remove this node.
    */
   #handOver(): void {
     const { leader, host } = this.#parts;
-    const successors = leader.followers
-      .map((follower, index) => ({ follower, index }))
-      .filter(({ follower }) => !follower.learner && follower.synced && follower.streaming)
-      .sort((one, other) => other.follower.watermark - one.follower.watermark);
-    const [best] = successors;
-    if (best !== undefined && leader.availableCount >= leader.writeQuorum) {
+    if (leader.availableCount >= leader.writeQuorum && this.#parts.handOver()) {
       this.#active = false;
-      this.#parts.handOverTo(best.index);
       host.schedule();
     }
   }

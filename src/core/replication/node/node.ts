@@ -174,7 +174,7 @@ export class Node {
     this.#prober = new CrashProber({
       ...linkParts,
       timeoutMs: SILENCE_MAX_MS,
-      awaited: () => ((this.group.leader ?? this.group.follower.leadership) ? [] : [this.#lost]),
+      awaited: () => this.#awaited,
       crashed: (peer) => this.group.roles.peerCrashed(peer),
     });
     const { rebalanceBytesPerSecond = Number.POSITIVE_INFINITY } = settings;
@@ -492,6 +492,14 @@ export class Node {
     }
   }
 
+  /** The nodes whose crash would end this node's wait for a leader. */
+  get #awaited(): string[] {
+    const { leader, follower, roles } = this.group;
+    const { successorAddress } = roles;
+    if (successorAddress !== undefined && !leader) return [this.#lost, successorAddress];
+    return (leader ?? follower.leadership) ? [] : [this.#lost];
+  }
+
   #checkForCrash(address: string): void {
     if (this.#stopping || this.settings.role === "worker") return;
     this.#lost = address;
@@ -590,6 +598,7 @@ function createHello({ settings, storage, random, build }: NodeParts, node: Node
       return node.clusterId;
     },
     hasDisk: storage.durable,
+    leaderPriority: settings.leaderPriority,
     featureLevelMax,
     protocolRevision: PROTOCOL_REVISION,
   };

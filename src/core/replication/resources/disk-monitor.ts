@@ -111,7 +111,9 @@ export class DiskMonitor {
       this.#endWindow();
     }
     const idleMs = Math.min(PROBE_AFTER_COMMITS * this.status.commitMs, PROBE_AFTER_MS_MAX);
-    return this.status.slow && this.#commits === 0 && nowMs - this.#startedMs >= idleMs;
+    // One slow window already keeps the leadership away from a preferred node.
+    const isSuspect = this.status.slow || this.status.commitMs >= SLOW_COMMIT_MS;
+    return isSuspect && this.#commits === 0 && nowMs - this.#startedMs >= idleMs;
   }
 
   #endWindow(): void {

@@ -62,6 +62,7 @@ export function statusOf(node: Node): NodeStatus {
     ledLast: !group.empty && record.led === record.syncedEpoch,
     possibleLoss: group.possibleLoss,
     automaticFailover: settings.failoverMs !== undefined,
+    ...(settings.failoverMs !== undefined && { leaderPriority: settings.leaderPriority }),
     storageFailed: journal.failure !== undefined,
     disk: node.disk.status,
     ...node.disk.roomStatus,

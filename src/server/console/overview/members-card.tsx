@@ -9,7 +9,7 @@ import { Answer, Pill } from "../parts/note.tsx";
 import { STATE_TONES } from "./nodes-card.tsx";
 import { type AdminAction, useAdmin } from "./use-admin.ts";
 
-const HEADINGS = ["Name", "Address", "Role", "State", "Epoch", "Keys", "Lag", "Memory", "Actions"];
+const LATER_HEADINGS = ["State", "Epoch", "Keys", "Lag", "Memory", "Actions"];
 
 export function MembersCard({ overview }: { readonly overview: Overview }) {
   const { note, run, isBusy } = useAdmin();
@@ -24,12 +24,15 @@ export function MembersCard({ overview }: { readonly overview: Overview }) {
       {text}
     </Button>
   );
+  const hasPriorities = overview.nodes.some(({ leaderPriority }) => leaderPriority !== undefined);
+  const priority = hasPriorities ? ["Priority"] : [];
+  const headings = ["Name", "Address", "Role", ...priority, ...LATER_HEADINGS];
   return (
     <Card title="Members">
-      <Table label="Members" headings={HEADINGS} class="members-table">
+      <Table label="Members" headings={headings} class="members-table">
         {overview.nodes.map((node) => (
           <tr key={node.address}>
-            <Facts node={node} />
+            <Facts node={node} hasPriorities={hasPriorities} />
             <td>
               <div class="member-actions">
                 {mayLead(node) && action("Promote", node, () => promote(node, false))}
@@ -70,13 +73,14 @@ function mayLead({ role, state }: OverviewNode): boolean {
   return (role === "follower" || role === "candidate") && state !== "down";
 }
 
-function Facts({ node }: { readonly node: OverviewNode }) {
+function Facts({ node, hasPriorities }: { node: OverviewNode; hasPriorities: boolean }) {
   const { name, address, role, state, epoch, keys, lagEntries, memory } = node;
   return (
     <>
       <th scope="row">{name}</th>
       <td>{address === "" ? "–" : <a href={address}>{address}</a>}</td>
       <td>{roleBeside(name, role ?? "–")}</td>
+      {hasPriorities && <td>{node.leaderPriority ?? "–"}</td>}
       <td>
         <Pill tone={STATE_TONES[state]}>{state}</Pill>
       </td>

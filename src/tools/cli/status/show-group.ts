@@ -4,14 +4,19 @@ import { duration, progressInWords } from "#base/text/words.ts";
 import type { Note } from "#core/contracts/api/overview.ts";
 import type { FollowerStatus, StatusAnswer } from "#core/contracts/api/status.ts";
 import { votingFollowers } from "#server/contracts/quorum-risk.ts";
-import { type Group, listedVoters, type Member, nameOf } from "#server/diagnosis/group.ts";
+import {
+  type Group,
+  hasPriorities,
+  listedVoters,
+  type Member,
+  nameOf,
+  priorityOf,
+} from "#server/diagnosis/group.ts";
 import { notesOf } from "#server/diagnosis/group-advice.ts";
 import { votersOf } from "#server/diagnosis/recovery.ts";
 import { colors, printJson, printLine, printTable } from "../io/output.ts";
 import type { ClientOptions } from "../options/client-options.ts";
 import { printNotes, printResources, resourcesJson } from "./common.ts";
-
-const HEADINGS = ["NODE", "ADDRESS", "ROLE", "EPOCH", "KEYS", "WATERMARK", "LAG", "STATE"];
 
 export function showGroup(group: Group, options: ClientOptions, silent: Note[] = []): void {
   const notes = [...silent, ...notesOf(group, options)];
@@ -30,7 +35,9 @@ export function showGroup(group: Group, options: ClientOptions, silent: Note[] =
     );
   }
   const rows = shown.map((member) => rowOf(member, group));
-  printTable(HEADINGS, rows);
+  const priority = hasPriorities(group) ? ["PRIORITY"] : [];
+  const progress = ["EPOCH", "KEYS", "WATERMARK", "LAG", "STATE"];
+  printTable(["NODE", "ADDRESS", "ROLE", ...priority, ...progress], rows);
   printResources(group.members.flatMap(({ status }) => status ?? []));
   printNotes(notes);
 }
@@ -44,8 +51,9 @@ function rowOf(member: Member, group: Group): string[] {
   const watermark = own?.watermark ?? (follower?.connected ? follower.watermark : "");
   const lag = follower === undefined ? "" : lagOf(follower);
   const state = own === undefined ? stateByLeader(member) : stateOf(member, own, group);
-  const texts = [role, own?.epoch ?? known ?? "", own?.keys ?? "", watermark].map(String);
-  return [nameOf(member), address, ...texts, lag, state];
+  const priority = hasPriorities(group) ? [priorityOf(member) ?? ""] : [];
+  const figures = [...priority, own?.epoch ?? known ?? "", own?.keys ?? "", watermark];
+  return [nameOf(member), address, role, ...figures.map(String), lag, state];
 }
 
 /** Why the member does not vote, according to the leader or the most up-to-date node. */
@@ -138,6 +146,7 @@ function toJson(member: Member, group: Group): unknown {
     role: own?.role ?? (follower ? "follower" : null),
     membership: nonVoterRole(member, group) ?? (own?.members.length === 0 ? null : "voter"),
     ...Object.fromEntries(JSON_FIELDS.map((field) => [field, own?.[field] ?? null])),
+    leaderPriority: priorityOf(member) ?? null,
     ...resourcesJson(own),
     possibleLoss: own?.possibleLoss ?? [],
     repairedKeys: own?.repairedKeys ?? 0,

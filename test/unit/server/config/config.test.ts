@@ -182,6 +182,10 @@ describe("a refused setting", () => {
     expect(refusalOf({ PORT: "9".repeat(10_000) }).length).toBeLessThan(300);
   });
 
+  test.each(["101", "-1", "1.5", "high"])("is refused for LEADER_PRIORITY=%s", (value) => {
+    expect(refusalOf({ LEADER_PRIORITY: value })).toContain("a whole number from 0 to 100");
+  });
+
   test("reports 31 followers as too many", () => {
     const list = Array.from({ length: 31 }, (_, index) => `f${index}:5000`).join(",");
     expect(refusalOf({ FOLLOWERS: list })).toContain("expected at most 30 addresses, but found 31");
@@ -192,6 +196,7 @@ describe("the settings", () => {
   test("have working defaults", () => {
     expect(settingsOf({})).toEqual<object>({
       autoJoin: false,
+      leaderPriority: 1,
       warmUpMs: 0,
       security: {
         tls: {},
