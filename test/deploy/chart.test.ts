@@ -97,6 +97,25 @@ describe.if(HAS_HELM)("the chart", () => {
     expect(await settingsOf(await render(values))).toMatchObject({ settings, ignored: [] });
   });
 
+  test("gives each pod its own priority, and the others the default", async () => {
+    const all = await render("replicaCount=5,leaderPriorities={10,0}");
+    const directory = newDirectory();
+    writeFileSync(join(directory, "kvnode"), '#!/bin/sh\necho "$LEADER_PRIORITY $1"', {
+      mode: 0o755,
+    });
+    const started = [0, 1, 2].map((number) => {
+      const { argv, env } = launchOf(
+        containersOf(find(all, "StatefulSet"))[0]!,
+        all,
+        `kvnode-${number}`,
+      );
+      const PATH = `${directory}:${process.env.PATH}`;
+      return `${Bun.spawnSync(argv, { env: { ...env, PATH } }).stdout}`;
+    });
+    expect(started).toEqual(["10 serve\n", "0 serve\n", " serve\n"]);
+    await expect(render("leaderPriorities={101}")).rejects.toThrow("leaderPriorities");
+  });
+
   test("lets a node without a password serve other pods, under its Services' names", async () => {
     const all = await render("auth.enabled=false,env.ALLOWED_HOSTS=kv.example.com");
     expect(launchOf(containersOf(find(all, "StatefulSet"))[0]!, all).env).toMatchObject({

@@ -3,6 +3,10 @@
 # The number of nodes: 3, 5 or 7, or 1 for a node without failover.
 replicaCount: 3
 
+# Each pod's LEADER_PRIORITY, from 0 to 100, in the order of the pods' numbers. With [10, 5, 0], pod
+# 0 leads whenever it is healthy, and pod 2 only if it must. A pod that is not listed has priority 1.
+leaderPriorities: []
+
 image:
   # The published chart names the published image. In a clone, name the image that you built.
   repository: kvnode

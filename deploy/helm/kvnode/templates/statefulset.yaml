@@ -34,6 +34,20 @@ spec:
       containers:
         - name: kvnode
           {{- include "kvnode.container" . | nindent 10 }}
+          {{- with .Values.leaderPriorities }}
+          # All pods share this template, so each picks its priority by its number.
+          command:
+            - sh
+            - -c
+            - |
+              case "${NODE_ID##*-}" in
+                {{- range $number, $priority := . }}
+                {{ $number }}) export LEADER_PRIORITY={{ int $priority }} ;;
+                {{- end }}
+              esac
+              exec kvnode "$@"
+            - sh
+          {{- end }}
           # Release 0.9 would ignore REQUIREPASS and run unprotected, but it refuses this flag.
           args: [serve, --auto-join, "true"]
           ports: [{ name: http, containerPort: 5000 }, { name: redis, containerPort: 6379 }]
