@@ -36,6 +36,11 @@ const LOG_LEVELS = {
   nothing: "silent",
 } as const;
 
+const CAN_STILL_LEAD =
+  `replica-priority 0 makes 0 the default of ${PREFIX}LEADER_PRIORITY. Unlike a Redis replica, ` +
+  "this node can still lead if no other can: add it with kvnode member add --read-only to " +
+  "prevent that.";
+
 export interface Translation extends ReadSettings {
   readonly settings: GroupNodeSettings;
   readonly files: FileSettings;
@@ -54,14 +59,20 @@ export function translate(config: RedisConfig, env: Environment, terminal = fals
     hasMaxMemory: Boolean(values.maxmemory || own.MAX_MEMORY),
     appendFsyncVariable: appendFsyncOf(env),
   };
-  const notes = notesOnIgnored(config.ignored);
+  const ignored = new Map(config.ignored);
+  const leadsLast = isMember && takePriorityZero(ignored);
+  const notes = [...notesOnIgnored(ignored), ...(leadsLast ? [CAN_STILL_LEAD] : [])];
   const limits = limitsOf(values, availableMemory(), notes);
   const preset = {
     ...networkOf(values, own, isMember),
     ...(isMember ? limits : processLimitsOf(limits, own)),
     ...othersOf(values, own, { files, isMember }),
   };
-  const defaults = { ...defaultsOf(env, opensHttp), ...(!isMember && valueLimitOf(own)) };
+  const defaults = {
+    ...defaultsOf(env, opensHttp),
+    ...(!isMember && valueLimitOf(own)),
+    ...(leadsLast && { LEADER_PRIORITY: "0" }),
+  };
   const read = readSettings({ env: { ...defaults, ...own }, prefix: PREFIX, preset, terminal });
   const { settings: node } = read;
   if (node.role === "worker" || node.role === "controller") {
@@ -116,6 +127,17 @@ export function translate(config: RedisConfig, env: Environment, terminal = fals
     isMember,
     values,
   };
+}
+
+/**
+ * Removes `replica-priority 0` from the ignored directives, and returns whether it was there. Other
+ * values have no effect, because Redis's primary keeps its role whatever the priorities are.
+ */
+function takePriorityZero(ignored: Map<string, string>): boolean {
+  const isZero = (name: string) => /^0+$/.test(ignored.get(name) ?? "");
+  const names = ["replica-priority", "slave-priority"].filter(isZero);
+  for (const name of names) ignored.delete(name);
+  return names.length > 0;
 }
 
 function notesOnOverridden(preset: Parsed, own: Variables): string[] {

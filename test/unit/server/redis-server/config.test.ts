@@ -56,6 +56,16 @@ test("values may have 64 MiB if the memory allows that, whatever maxmemory is", 
   expect(valueLimitOf({}, container)).toEqual({ MAX_VALUE_BYTES: String(64 * MIB) });
 });
 
+test("replica-priority 0 gives a member priority 0, and says that it can still lead", () => {
+  const member = { KVNODE_MEMBERS: "127.0.0.1:5000,127.0.0.1:5001", KVNODE_FAILOVER_TIMEOUT: "2s" };
+  for (const name of ["replica-priority", "slave-priority"]) {
+    const { settings, ignored } = run(`--bind 127.0.0.1 --${name} 0`, member);
+    expect(settings.leaderPriority).toBe(0);
+    expect(ignored).toEqual([expect.stringContaining("this node can still lead")]);
+  }
+  expect(run("--bind 127.0.0.1 --replica-priority 10", member).settings.leaderPriority).toBe(1);
+});
+
 test("maxmemory lowers the limits of requests only on a member", () => {
   const limitsWith = (args: string, env = {}) => {
     const { maxMemoryBytes, pendingBytes } = run(args, env).settings;
