@@ -37,9 +37,8 @@ const LOG_LEVELS = {
 } as const;
 
 const CAN_STILL_LEAD =
-  `replica-priority 0 makes 0 the default of ${PREFIX}LEADER_PRIORITY. Unlike a Redis replica, ` +
-  "this node can still lead if no other can: add it with kvnode member add --read-only to " +
-  "prevent that.";
+  "replica-priority 0 gives this node the lowest leader priority. Unlike a Redis replica, it can " +
+  "still lead if no other node can: make it a read-only member to prevent that.";
 
 export interface Translation extends ReadSettings {
   readonly settings: GroupNodeSettings;

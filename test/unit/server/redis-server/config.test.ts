@@ -61,7 +61,7 @@ test("replica-priority 0 gives a member priority 0, and says that it can still l
   for (const name of ["replica-priority", "slave-priority"]) {
     const { settings, ignored } = run(`--bind 127.0.0.1 --${name} 0`, member);
     expect(settings.leaderPriority).toBe(0);
-    expect(ignored).toEqual([expect.stringContaining("this node can still lead")]);
+    expect(ignored).toEqual([expect.stringContaining("can still lead")]);
   }
   expect(run("--bind 127.0.0.1 --replica-priority 10", member).settings.leaderPriority).toBe(1);
 });
