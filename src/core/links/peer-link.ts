@@ -144,6 +144,10 @@ export class PeerLink implements LinkSubscriber {
     return this.#pooled?.connection.roundTripMs;
   }
 
+  get lastRoundTripMs(): number {
+    return this.#pooled?.connection.lastRoundTripMs ?? 0;
+  }
+
   /** Whether the connection is new, and its handshake has advanced within this time. */
   hasAdvancedWithin(durationMs: number): boolean {
     return this.#isRecent(this.#pooled?.connection.advancedAtMs, durationMs);

@@ -5,13 +5,12 @@ import { writeFor } from "./gray-failures.ts";
 import type { Stage } from "./stage.ts";
 
 /** Turns the schedules' delay of about 1 ms into that of a distant zone. */
-const FAR = 30;
+const FAR = 60;
 
 /** Each stop of a leader takes one election, which the distant node 2 neither wins nor disturbs. */
 export function stopBesideDistantNode(stage: Stage): void {
   const { world } = stage;
   world.network.slowDown(2, FAR);
-  for (const near of [0, 1]) stage.breakLink(near, 2);
   const candidates = watchCandidates(stage);
   for (const [old, next] of [0, 1, 0, 1].map((slot) => [slot, 1 - slot] as const)) {
     writeFor(stage, 2_000);

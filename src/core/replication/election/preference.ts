@@ -15,7 +15,7 @@ import { hasData, type VoteState } from "../../contracts/protocol/replica-state.
  */
 export const LAG_MAX = 16;
 /** A follower is near if its round trip is at most twice the shortest one, plus this much. */
-const NEAR_MS = 5;
+const NEAR_MS = 10;
 
 /** What a member's suitability depends on. */
 export interface Contender {
@@ -75,7 +75,9 @@ export interface Successor extends Pick<Contender, "disk" | "priority"> {
   readonly isOutpaced: boolean;
   /** Whether its acknowledgements or its pongs are overdue. */
   readonly isLate: boolean;
+  /** The fastest of its recent round trips. */
   readonly roundTripMs: number;
+  readonly lastRoundTripMs: number;
   readonly healthySinceMs: number;
 }
 
@@ -88,11 +90,16 @@ export function bestSuccessor<Voter extends Successor>(
   best = highest(best, ({ isOutpaced }) => !isOutpaced);
   best = highest(best, ({ isLate }) => !isLate);
   best = highest(best, ({ priority }) => priority);
-  const roundTripsMs = best.map(({ roundTripMs }) => roundTripMs);
-  const nearMs = 2 * minOf(roundTripsMs) + NEAR_MS;
-  best = highest(best, ({ roundTripMs }) => roundTripMs <= nearMs);
+  best = nearest(best, ({ roundTripMs }) => roundTripMs);
+  // The last round trip is noisy, but it is the only one that shows a route that has just changed.
+  best = nearest(best, ({ lastRoundTripMs }) => lastRoundTripMs);
   // In a rolling restart, the voter that returned last has had its turn, and will stay.
   return highest(best, ({ healthySinceMs }) => healthySinceMs)[0];
+}
+
+function nearest<Item>(items: readonly Item[], roundTripMsOf: (item: Item) => number): Item[] {
+  const limitMs = 2 * minOf(items.map(roundTripMsOf)) + NEAR_MS;
+  return items.filter((item) => roundTripMsOf(item) <= limitMs);
 }
 
 /** Returns the items that share the highest score. */

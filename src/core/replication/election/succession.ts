@@ -96,8 +96,7 @@ export class Succession {
     );
     const disks = [options.disk.status, ...current.map(({ link }) => link.disk)];
     return current.map(({ link, index }) => {
-      const { disk, counts, aliveAtMs, peer } = link;
-      const roundTripMs = counts.emptyRoundTripMs;
+      const { disk, aliveAtMs, peer, lastRoundTripMs, roundTripMs = lastRoundTripMs } = link;
       const lagMs = leader.followerView(index).lagMs - options.lab.maxDelayMs;
       const lateMs = Math.max(lagMs, options.clock.longWork.silentMs(aliveAtMs)) - roundTripMs;
       return {
@@ -107,6 +106,7 @@ export class Succession {
         isLate: lateMs > LATE_MS,
         priority: peer?.leaderPriority ?? 0,
         roundTripMs,
+        lastRoundTripMs,
         healthySinceMs: this.#healthy.get(link)?.atMs ?? this.#nowMs,
       };
     });

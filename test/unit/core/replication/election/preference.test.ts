@@ -60,6 +60,7 @@ const PLAIN: Successor = {
   isLate: false,
   priority: 1,
   roundTripMs: 1,
+  lastRoundTripMs: 1,
   healthySinceMs: 0,
 };
 
@@ -68,6 +69,12 @@ const SUCCESSORS: [string, Partial<Successor>, Partial<Successor>][] = [
   ["keeping up beats a priority", {}, { isLate: true, priority: 9 }],
   ["a priority beats a short distance", { priority: 2, roundTripMs: 80 }, {}],
   ["a short distance beats a recent restart", {}, { roundTripMs: 80, healthySinceMs: 5 }],
+  [
+    "one late pong does not outweigh a short distance",
+    { lastRoundTripMs: 300 },
+    { roundTripMs: 80 },
+  ],
+  ["a route that has just become long counts", {}, { lastRoundTripMs: 80, healthySinceMs: 5 }],
   ["a recent restart decides among near voters", { roundTripMs: 3, healthySinceMs: 5 }, {}],
 ];
 
