@@ -16,11 +16,12 @@ export function stopBesideDistantNode(stage: Stage): void {
     writeFor(stage, 2_000);
     candidates.length = 0;
     stage.at(old).leave();
-    stage.until("the leader has stopped", () => !stage.isRunning(old));
-    stage.pass(1_000);
-    if (candidates.join() !== `${next}` || !stage.leads(next)) {
+    if (world.runUntil(() => stage.at(2).process?.node.group.role !== "follower", 1_000)) {
+      world.broken("prefers", `the distant node2 campaigns after the stop of node${old}`);
+    } else if (candidates.join() !== `${next}` || !stage.leads(next)) {
       world.broken("prefers", `the stop of node${old} made candidates of ${candidates.join()}`);
     }
+    stage.until("the leader has stopped", () => !stage.isRunning(old));
     stage.start(old);
   }
   world.network.slowDown(2, 1 / FAR);
