@@ -141,7 +141,7 @@ export const SETTINGS = {
     meaning:
       "How the Redis port describes the group: sentinel (it answers clients in Sentinel mode), " +
       "cluster (it is a Redis Cluster of one shard) or none (it names no other node). Plain " +
-      "clients work with each. Use the same value on all nodes.",
+      "clients need sentinel or none. Use the same value on all nodes.",
     roles: REPLICA_ROLES,
   }),
   SENTINEL_NAME: setting(kind("name", parseName), {

@@ -119,7 +119,7 @@ function addSizes(command: Command): void {
     .option("--port <port>", ports, parseCount(1, 65_535))
     .option(
       "--redis-port <port>",
-      "first Redis port; each node that stores keys gets one, and accepts every command",
+      "first Redis port; each node that stores keys gets one",
       parseCount(1, 65_535),
     )
     .option("--host <host>", "the interface to listen on", "127.0.0.1");
