@@ -6,6 +6,8 @@ import type { Stage } from "./stage.ts";
 
 /** Turns the schedules' delay of about 1 ms into that of a distant zone. */
 const FAR = 60;
+/** Enough for the round trips of an election between near nodes. */
+const NEAR_ELECTION_MS = 50;
 
 /** Each stop of a leader takes one election, which the distant node 2 neither wins nor disturbs. */
 export function stopBesideDistantNode(stage: Stage): void {
@@ -16,12 +18,15 @@ export function stopBesideDistantNode(stage: Stage): void {
     writeFor(stage, 2_000);
     candidates.length = 0;
     stage.at(old).leave();
-    if (world.runUntil(() => stage.at(2).process?.node.group.role !== "follower", 1_000)) {
-      world.broken("prefers", `the distant node2 campaigns after the stop of node${old}`);
-    } else if (candidates.join() !== `${next}` || !stage.leads(next)) {
-      world.broken("prefers", `the stop of node${old} made candidates of ${candidates.join()}`);
+    // An election that starts only after a random delay gives node 2 its chance.
+    if (!world.runUntil(() => stage.leads(next), NEAR_ELECTION_MS)) {
+      world.broken("prefers", `node${next} did not succeed node${old} at once`);
     }
     stage.until("the leader has stopped", () => !stage.isRunning(old));
+    stage.pass(1_000);
+    if (candidates.join() !== `${next}` || !stage.leads(next)) {
+      world.broken("prefers", `the stop of node${old} made candidates of ${candidates.join()}`);
+    }
     stage.start(old);
   }
   world.network.slowDown(2, 1 / FAR);
