@@ -4,6 +4,7 @@
  * frequent faults find more bugs than a little of everything.
  */
 
+import { LEADER_PRIORITY_DEFAULT } from "#base/keyspace/leader-priority.ts";
 import type { Random } from "#base/random.ts";
 import { defaultWriteQuorum } from "#core/contracts/protocol/default-quorum.ts";
 import { createStream } from "#playground/simulation/draw.ts";
@@ -303,6 +304,10 @@ function formatLine(section: string, values: readonly [string, unknown][]): stri
 
 function short(value: number): string {
   return Number.isInteger(value) ? String(value) : value.toPrecision(3);
+}
+
+export function priorityAt({ priorities }: Parameters, slot: number): number {
+  return priorities?.[slot] ?? LEADER_PRIORITY_DEFAULT;
 }
 
 /** Whether a key expires early can be told only if the monotonic clocks are exact. */

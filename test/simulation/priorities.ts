@@ -1,10 +1,9 @@
 /** Runs with LEADER_PRIORITY. The leadership must reach a preferred node, and stay there. */
 import { maxOf } from "#base/structures/arrays.ts";
-import { LEADER_PRIORITY_DEFAULT } from "#core/contracts/protocol/leader-priority.ts";
 import { HEALTHY_MS } from "#core/replication/election/succession.ts";
 import { createStream } from "#playground/simulation/draw.ts";
 import { chance, pick } from "./draw.ts";
-import type { Parameters } from "./parameters.ts";
+import { type Parameters, priorityAt } from "./parameters.ts";
 import { hasShortDelays } from "./world/faulty-network.ts";
 import type { World } from "./world/world.ts";
 
@@ -19,10 +18,6 @@ export function drawPriorities({ seed, failoverMs, network }: Parameters): numbe
   const random = createStream(seed, "priorities");
   if (failoverMs === undefined || !hasShortDelays(network) || !chance(random, SHARE)) return;
   return Array.from({ length: MACHINES_MAX }, () => pick(random, [0, 0, 1, 1, 2, 100]));
-}
-
-export function priorityAt({ priorities }: Parameters, slot: number): number {
-  return priorities?.[slot] ?? LEADER_PRIORITY_DEFAULT;
 }
 
 /** Waits until no voter has a higher priority than the leader. */

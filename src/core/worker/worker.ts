@@ -6,6 +6,7 @@
 
 import { delay } from "#base/clock.ts";
 import { KvError, refusal } from "#base/errors.ts";
+import { LEADER_PRIORITY_DEFAULT } from "#base/keyspace/leader-priority.ts";
 import { randomId } from "#base/random.ts";
 import type { CreateEngine } from "../contracts/interfaces/engine.ts";
 import type { ForwardPort } from "../contracts/interfaces/forward-port.ts";
@@ -22,7 +23,6 @@ import {
   keepsOtherData,
   type ReplicaReport,
 } from "../contracts/protocol/heartbeat.ts";
-import { LEADER_PRIORITY_DEFAULT } from "../contracts/protocol/leader-priority.ts";
 import { FEATURE_LEVEL_MIN, hasOldLevel } from "../contracts/protocol/protocol.ts";
 import { createEngine } from "../engine/engine.ts";
 import { generationOf } from "../entries/formats/epoch.ts";

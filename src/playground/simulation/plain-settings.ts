@@ -1,4 +1,4 @@
-import { LEADER_PRIORITY_DEFAULT } from "#core/contracts/protocol/leader-priority.ts";
+import { LEADER_PRIORITY_DEFAULT } from "#base/keyspace/leader-priority.ts";
 import type { NodeSettings } from "#core/replication/options.ts";
 
 /**

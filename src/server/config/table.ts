@@ -7,11 +7,8 @@
 import { VALUE_BYTES_MAX } from "#base/encoding/value-bytes.ts";
 import { DISCOVERY_MODES } from "#base/keyspace/discovery-modes.ts";
 import { adviceForPolicy, EVICTION_POLICIES } from "#base/keyspace/eviction.ts";
+import { LEADER_PRIORITY_DEFAULT, LEADER_PRIORITY_MAX } from "#base/keyspace/leader-priority.ts";
 import { formatBytes } from "#base/text/bytes.ts";
-import {
-  LEADER_PRIORITY_DEFAULT,
-  LEADER_PRIORITY_MAX,
-} from "#core/contracts/protocol/leader-priority.ts";
 import {
   FOLLOWERS_MAX,
   parseAddress,

@@ -1,8 +1,8 @@
 /** A group as seen from outside: the status of each node, or the lack of one. */
 
 import { isLoopback } from "#base/endpoints/loopback.ts";
+import { LEADER_PRIORITY_DEFAULT } from "#base/keyspace/leader-priority.ts";
 import type { FollowerStatus, StatusAnswer } from "#core/contracts/api/status.ts";
-import { LEADER_PRIORITY_DEFAULT } from "#core/contracts/protocol/leader-priority.ts";
 
 /** A node of the group, with its own status and the leader's view of it. */
 export interface Member {

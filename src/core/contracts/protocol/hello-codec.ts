@@ -8,7 +8,7 @@
  */
 
 import type { Codec } from "#base/encoding/codec.ts";
-import { LEADER_PRIORITY_DEFAULT } from "./leader-priority.ts";
+import { LEADER_PRIORITY_DEFAULT } from "#base/keyspace/leader-priority.ts";
 import type { HelloMessage, LinkPurpose } from "./messages.ts";
 
 type MarkedFacts = Omit<HelloMessage, "type" | "cluster" | "node" | "address">;
