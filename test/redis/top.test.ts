@@ -76,6 +76,8 @@ describe.each(["group", "partitioned cluster"])("a %s with TLS and tokens", (kin
     const [, second, third] = all;
     using wire = await dialAdmin(second, "web");
     await wire.oneByOne([["SET", "{k}:big", VALUE], "SET {k}:get 12345", "HSET hash f hidden"]);
+    // With these, a dump is streamed.
+    await wire.oneByOne(times(8, (at) => ["SET", `more${at}`, VALUE]));
     const ends = await Promise.all(all.map(startSample));
     const multi = (key: string) => ["MULTI", `SET {k}:${key} 1`, "GET {k}:big", "EXEC"];
     await wire.pipelined(times(100, () => "GET {k}:get"));
@@ -87,6 +89,7 @@ describe.each(["group", "partitioned cluster"])("a %s with TLS and tokens", (kin
     await nodes.ask(third, "GET /kv/hash", { as });
     await nodes.ask(third, "POST /batch", { as, body: { do: [{ put: "batch", value: 1 }] } });
     await nodes.ask(third, "GET /kv/refused");
+    const dump = await nodes.ask(third, "GET /dump", { as });
     const samples = await Promise.all(ends.map((end) => end()));
     expect(JSON.stringify(samples)).not.toMatch(/hidden|kvn_/);
     const counts = samples.map(({ keys }) =>
@@ -104,6 +107,8 @@ describe.each(["group", "partitioned cluster"])("a %s with TLS and tokens", (kin
     const web = redis.clients.find(({ name }) => name === "web");
     expect(web).toMatchObject({ requests: 113, user: "admin", address: "127.0.0.1" });
     expect(web?.bytesOut).toBeWithin(bigBytes + 1_100, bigBytes + 1_200);
+    const dumped = http.commands.find(({ command }) => command === "GET /dump");
+    expect(dumped).toMatchObject({ requests: 1, bytesOut: dump.text.length });
     const bytesOut = put.text.length + get.text.length;
     expect(http.prefixes).toMatchObject([{ prefix: "web/", db: 2, bytesOut }]);
     expect(http.prefixes[0]?.bytesIn).toBeWithin(VALUE.length, VALUE.length + 100);

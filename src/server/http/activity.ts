@@ -6,16 +6,15 @@ import { type SlowLog, timedKeys } from "#core/contracts/requests/slow-log.ts";
 import type { Timing } from "#core/contracts/requests/timing.ts";
 import { storedKey } from "#core/entries/keys/databases.ts";
 import type { Excerpt, OpenWatch } from "../contracts/activity.ts";
-import { clientOf, type SampledRequest, type Sampler } from "../contracts/top/sampler.ts";
-import { MORE_BYTES } from "../contracts/top/tally.ts";
+import { clientOf, type Sampler } from "../contracts/top/sampler.ts";
 import { tokenOf } from "./access/caller.ts";
 import type { Connections } from "./connections.ts";
 import { KEY_ROUTES } from "./metrics/requests.ts";
 import { RequestOrigin } from "./request/origin.ts";
 import { keyOfPath } from "./request/path.ts";
 import { databaseIn } from "./request/query.ts";
-import { errorCodeOf } from "./response/answers.ts";
-import { sizeOf } from "./response/sizes.ts";
+import { errorCodeOf, heldBytesOf, STREAMED } from "./response/answers.ts";
+import { onChunk, sizeOf } from "./response/sizes.ts";
 
 /**
  * The first path segments of requests on keys. Only these are logged, not streams, pages or
@@ -69,23 +68,26 @@ export class SlowRequests {
     const { headers, method, url } = request;
     // A forwarded request was counted by the node that forwarded it.
     if (headers.has(FORWARDED_HEADER) || response.status === 401 || response.status === 403) return;
-    const keys = timedKeys(request[TIMING]) ?? keysInPath(url, route);
-    const sampled: SampledRequest = {
+    const bytesIn = url.length - url.indexOf("/", "https://".length) + bodyBytesOf(request);
+    const bytesOut = sizeOf(response);
+    const ms = BLOCKING.test(url) ? 0 : totalMs;
+    const weight = this.#sampler.weightOf(bytesIn + bytesOut, ms);
+    if (weight === 0) return;
+    const named = {
       command: `${method} ${route}`,
-      keys,
+      keys: timedKeys(request[TIMING]) ?? keysInPath(url, route),
       client: clientOf({
         protocol: "http",
         address: this.#connections?.addressOf(request) ?? "unknown",
         name: headers.get("user-agent") ?? "",
         user: tokenOf(request)?.name ?? "",
       }),
-      bytesIn: url.length - url.indexOf("/", "https://".length) + bodyBytesOf(request),
-      bytesOut: sizeOf(response, (bytesOut) => {
-        this.#sampler.add({ ...sampled, bytesIn: 0, bytesOut }, MORE_BYTES);
-      }),
-      ms: BLOCKING.test(url) ? 0 : totalMs,
     };
-    this.#sampler.add(sampled);
+    this.#sampler.add({ ...named, bytesIn, bytesOut, ms, weight });
+    if (heldBytesOf(response) !== STREAMED) return;
+    onChunk(response, (bytesOut) => {
+      this.#sampler.add({ ...named, bytesIn: 0, bytesOut, ms: 0, weight: 0 });
+    });
   }
 
   async #add(request: Timed, route: string, response: Response, totalMs: number): Promise<void> {

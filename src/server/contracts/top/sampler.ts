@@ -16,21 +16,26 @@ import {
   type Sample,
   SHOWN_KEY_UNITS,
 } from "./sample.ts";
-import { Sum, Tally } from "./tally.ts";
+import { type Counted, Sum, Tally } from "./tally.ts";
 
 /** Each sample costs every request some time, and takes up to 4 MiB. */
 export const SAMPLES_MAX = 8;
 const NAME_UNITS_MAX = 64;
+/**
+ * Counting a pipelined command takes longer than running it. So beyond this many requests in a
+ * second, only one in THINNING of the small and fast ones is counted, with that weight.
+ */
+export const EXACT_PER_SECOND = 10_000;
+const THINNING = 32;
+const SMALL_BYTES = 8 * 1024;
+const FAST_MS = 10;
 
-export interface SampledRequest {
+export interface SampledRequest extends Counted {
   readonly command: string;
   /** The stored names of the keys, which share the request's bytes equally. */
   readonly keys: readonly string[];
   /** From `clientOf`. */
   readonly client: string;
-  readonly bytesIn: number;
-  readonly bytesOut: number;
-  readonly ms: number;
 }
 
 export interface SampleOptions extends Grouping {
@@ -54,6 +59,7 @@ export class Sampler {
   sinceMs = 0;
   #running: Tallies[] = [];
   #requests = 0;
+  #exactLeft = 0;
 
   async sample(clock: Clock, options: SampleOptions): Promise<Omit<Sample, "node">> {
     if (this.#running.length >= SAMPLES_MAX) {
@@ -62,16 +68,30 @@ export class Sampler {
     }
     const tallies = new Tallies(options, clock.nowMs());
     this.#run([...this.#running, tallies]);
+    const refill = () => {
+      this.#exactLeft = EXACT_PER_SECOND;
+    };
+    refill();
+    const cancelRefills = clock.every(1_000, refill);
     const { promise: ended, resolve: end } = Promise.withResolvers<unknown>();
     const cancel = clock.after(options.signal.aborted ? 0 : options.ms, () => end(undefined));
     options.signal.addEventListener("abort", end);
     await ended;
     cancel();
+    cancelRefills();
     this.#run(this.#running.filter((other) => other !== tallies));
     return tallies.result(clock.nowMs());
   }
 
-  add(request: SampledRequest, number = ++this.#requests): void {
+  /** Returns the weight with which to add a request, or 0 to leave it out. */
+  weightOf(bytes: number, ms: number): number {
+    if (this.#exactLeft-- > 0 || bytes > SMALL_BYTES || ms > FAST_MS) return 1;
+    // At random, because clients repeat their commands in cycles.
+    return Math.random() * THINNING < 1 ? THINNING : 0;
+  }
+
+  add(request: SampledRequest): void {
+    const number = ++this.#requests;
     for (const tallies of this.#running) tallies.add(request, number);
   }
 
@@ -97,25 +117,25 @@ class Tallies {
     this.startedAtMs = nowMs;
   }
 
-  add({ command, keys, client, bytesIn, bytesOut, ms }: SampledRequest, number: number): void {
+  add(request: SampledRequest, number: number): void {
+    const { command, keys, client } = request;
     const grouping = this.#grouping;
-    const shareIn = bytesIn / keys.length;
-    const shareOut = bytesOut / keys.length;
+    const share = 1 / keys.length;
     let isWanted = grouping.prefix === "";
     for (const stored of keys) {
       const key = clientKey(stored);
       if (!key.startsWith(grouping.prefix)) continue;
       isWanted = true;
-      this.#keys.sumOf(shortened(stored)).add(number, shareIn, shareOut, ms);
+      this.#keys.sumOf(shortened(stored)).add(request, number, share);
       const prefix = commonPrefixOf(key, grouping);
       if (prefix === undefined) continue;
       const storedPrefix = stored.slice(0, stored.length - key.length + prefix.length);
-      this.#prefixes.sumOf(shortened(storedPrefix)).add(number, shareIn, shareOut, ms);
+      this.#prefixes.sumOf(shortened(storedPrefix)).add(request, number, share);
     }
     if (!isWanted) return;
-    this.#total.add(number, bytesIn, bytesOut, ms);
-    this.#commands.sumOf(command).add(number, bytesIn, bytesOut, ms);
-    this.#clients.sumOf(client).add(number, bytesIn, bytesOut, ms);
+    this.#total.add(request, number);
+    this.#commands.sumOf(command).add(request, number);
+    this.#clients.sumOf(client).add(request, number);
   }
 
   result(nowMs: number): Omit<Sample, "node"> {

@@ -12,8 +12,13 @@ export const KEPT = 512;
 /** At most two KEPT rows survive a reduction, so the next one is as many new names away. */
 export const ROWS_MAX = 4 * KEPT;
 
-/** In place of a request's number, adds only bytes, for a request that has been counted. */
-export const MORE_BYTES = 0;
+/** One request, or `weight` like it. With a weight of 0, only its bytes are added. */
+export interface Counted {
+  readonly bytesIn: number;
+  readonly bytesOut: number;
+  readonly ms: number;
+  readonly weight: number;
+}
 
 export class Sum implements Load {
   requests = 0;
@@ -24,16 +29,16 @@ export class Sum implements Load {
   /** The parts of the requests and bytes that reductions have taken from the row's credits. */
   spentRequests = 0;
   spentBytes = 0;
-  #lastRequest = MORE_BYTES;
+  #lastNumber = -1;
 
-  /** Adds a part of the request with this number. Consecutive parts count as one request. */
-  add(request: number, bytesIn: number, bytesOut: number, ms: number): void {
-    this.bytesIn += bytesIn;
-    this.bytesOut += bytesOut;
-    if (request === this.#lastRequest || request === MORE_BYTES) return;
-    this.#lastRequest = request;
-    this.requests += 1;
-    this.totalMs += ms;
+  /** Adds this share of a request's bytes. Consecutive shares with one number are one request. */
+  add({ bytesIn, bytesOut, ms, weight }: Counted, number: number, share = 1): void {
+    this.bytesIn += bytesIn * share * (weight || 1);
+    this.bytesOut += bytesOut * share * (weight || 1);
+    if (number === this.#lastNumber) return;
+    this.#lastNumber = number;
+    this.requests += weight;
+    this.totalMs += ms * weight;
     this.maxMs = Math.max(this.maxMs, ms);
   }
 

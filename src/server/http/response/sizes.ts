@@ -14,9 +14,12 @@ export function sized(response: Response, body: string | number): Response {
   return response;
 }
 
-/** Returns the size so far. `onMore` gets that of each later chunk of a streamed response. */
-export function sizeOf(response: Response, onMore: (bytes: number) => void): number {
+export function sizeOf(response: Response): number {
   const known = SIZES.get(response);
-  SIZES.set(response, onMore);
   return typeof known === "number" ? known : 0;
+}
+
+/** Reports the size of each later chunk of a streamed response. */
+export function onChunk(response: Response, report: (bytes: number) => void): void {
+  SIZES.set(response, report);
 }

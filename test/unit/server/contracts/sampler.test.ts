@@ -4,11 +4,11 @@ import { systemClock } from "#base/scheduling/system-clock.ts";
 import { USUAL_DELIMITERS } from "#core/contracts/requests/prefixes.ts";
 import { storedKey } from "#core/entries/keys/databases.ts";
 import { SHOWN_KEY_UNITS } from "#server/contracts/top/sample.ts";
-import { clientOf, SAMPLES_MAX, Sampler } from "#server/contracts/top/sampler.ts";
+import { clientOf, EXACT_PER_SECOND, SAMPLES_MAX, Sampler } from "#server/contracts/top/sampler.ts";
 import { KEPT, ROWS_MAX, Tally } from "#server/contracts/top/tally.ts";
 
 const client = clientOf({ protocol: "redis", address: "10.0.0.7", name: "a\nb", user: "shop" });
-const REQUEST = { command: "GET", client, bytesIn: 12, bytesOut: 60, ms: 1 };
+const REQUEST = { command: "GET", client, bytesIn: 12, bytesOut: 60, ms: 1, weight: 1 };
 
 /** Starts a sample, and returns a function that ends it. */
 function start(sampler: Sampler, prefix = "") {
@@ -33,7 +33,7 @@ test("a full tally keeps what has the most requests or bytes, even if that start
   const exact = new Map<string, { requests: number; bytes: number }>();
   let [requests, allBytes] = [0, 0];
   function add(name: string, bytes: number): void {
-    tally.sumOf(name).add(++requests, bytes, 0, 0);
+    tally.sumOf(name).add({ ...REQUEST, bytesIn: bytes, bytesOut: 0 }, ++requests);
     allBytes += bytes;
     const sum = exact.getOrInsert(name, { requests: 0, bytes: 0 });
     sum.requests += 1;
@@ -89,6 +89,21 @@ test("a binary key has its bytes in base64", async () => {
   const { keys, prefixes } = await sampleOf([[keyFromBytes("\xff:\x00")]]);
   expect(keys).toMatchObject([{ key: "\\xff:\\x00", keyBase64: "/zoA" }]);
   expect(prefixes).toMatchObject([{ prefix: "\\xff:", prefixBase64: "/zo=" }]);
+});
+
+test("under heavy load, small and fast requests are estimated, and the others counted", async () => {
+  const sampler = new Sampler();
+  const end = start(sampler);
+  const weights = Array.from({ length: 1_000_000 }, () => sampler.weightOf(72, 1));
+  expect(new Set(weights.slice(0, EXACT_PER_SECOND))).toEqual(new Set([1]));
+  expect([sampler.weightOf(100_000, 1), sampler.weightOf(72, 50)]).toEqual([1, 1]);
+  const counted = weights.filter((weight) => weight > 0);
+  expect(counted.length).toBeLessThan(50_000);
+  for (const weight of counted) sampler.add({ ...REQUEST, keys: ["a"], weight });
+  const { total } = await end();
+  // The margin is nine standard deviations.
+  expect(total.requests).toBeWithin(950_000, 1_050_000);
+  expect([total.bytesOut, total.totalMs]).toEqual([60 * total.requests, total.requests]);
 });
 
 test("samples are independent and limited, and the sampler is off after the last", async () => {

@@ -16,13 +16,17 @@ export interface Ran {
 export function sample(client: Client, { command, args, replyBytes, ms }: Ran): void {
   let bytesIn = 0;
   for (const { length } of args) bytesIn += length;
-  client.server.counts.sampler.add({
+  const { sampler } = client.server.counts;
+  const weight = sampler.weightOf(bytesIn + replyBytes, ms);
+  if (weight === 0) return;
+  sampler.add({
     command: command.typed,
     keys: keyArguments(command, args).map((arg) => toKey(arg, client)),
     client: rowOf(client),
     bytesIn,
     bytesOut: replyBytes,
     ms: command.kind === "node" && command.slowOnPurpose ? 0 : ms,
+    weight,
   });
 }
 
