@@ -91,7 +91,7 @@ test("a binary key has its bytes in base64", async () => {
   expect(prefixes).toMatchObject([{ prefix: "\\xff:", prefixBase64: "/zo=" }]);
 });
 
-test("under heavy load, small and fast requests are estimated, and the others counted", async () => {
+test("under heavy load, only small and fast requests are estimated", async () => {
   const sampler = new Sampler();
   const end = start(sampler);
   const weights = Array.from({ length: 1_000_000 }, () => sampler.weightOf(72, 1));
