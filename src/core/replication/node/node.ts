@@ -598,7 +598,8 @@ function createHello({ settings, storage, random, build }: NodeParts, node: Node
       return node.clusterId;
     },
     hasDisk: storage.durable,
-    leaderPriority: settings.leaderPriority,
+    // Without FAILOVER_TIMEOUT, this node would neither campaign when asked, nor hand over later.
+    leaderPriority: settings.failoverMs === undefined ? 0 : settings.leaderPriority,
     featureLevelMax,
     protocolRevision: PROTOCOL_REVISION,
   };

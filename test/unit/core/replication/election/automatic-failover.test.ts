@@ -1,5 +1,6 @@
 /** Automatic failover: when a leader is replaced, when it is not, and when it steps down. */
 import { describe, expect, test } from "bun:test";
+import { HEALTHY_MS } from "#core/replication/election/succession.ts";
 import {
   type Member,
   type MemoryCluster,
@@ -55,6 +56,13 @@ describe("a leader that is shutting down", () => {
     expect(followers.filter(isOld)).toMatchObject([{ synced: false }]);
     expect(followers.filter((each) => !isOld(each))).toMatchObject([{ synced: true }]);
   });
+});
+
+test("a node without FAILOVER_TIMEOUT is not made the leader for its priority", async () => {
+  const group = await cluster(2, 1);
+  group.follower(0).restart({ leaderPriority: 10, failoverMs: undefined });
+  await group.clock.advance(2 * HEALTHY_MS);
+  expect(group.members.map(leads)).toEqual([true, false, false]);
 });
 
 describe("a leader that reaches no follower", () => {
