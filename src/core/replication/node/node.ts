@@ -423,8 +423,8 @@ export class Node {
     const { leader } = group;
     if (this.settings.failoverMs === undefined) return;
     group.roles.retire();
-    // Without a quorum of followers no successor can be elected, so do not wait for one.
-    if (leader?.reachesQuorum !== true) {
+    // Without other voters, or a quorum of them, no successor can be elected, so do not wait.
+    if (leader?.reachesQuorum !== true || group.roster.voterAddresses.length === 1) {
       return;
     }
     await poll(this.clock, () => group.follower.leadership !== undefined, { timeoutMs });

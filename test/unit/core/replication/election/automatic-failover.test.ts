@@ -42,6 +42,14 @@ describe("a leader that is shutting down", () => {
     await handedOver;
   });
 
+  test("waits for no successor if it is the only voter", async () => {
+    const group = await cluster(0, 0);
+    let hasEnded = false;
+    void group.leader.node.handOver(2_000).then(() => (hasEnded = true));
+    await group.clock.advance(100);
+    expect(hasEnded).toBe(true);
+  });
+
   test("is not counted on by its successor, even though it is still connected", async () => {
     const group = await cluster(2, 1);
     const { node } = group.leader;
