@@ -63,6 +63,15 @@ export function promotionUnderLoad(stage: Stage): void {
   stage.until("node1 leads", () => stage.leads(1));
 }
 
+/** So does one that waits in vain for node 2, and meanwhile queries the leader at every tick. */
+export function promotionBesideDeadNode(stage: Stage): void {
+  stage.kill(2);
+  stage.delayWrites(0, 100);
+  stage.world.clock.after(500, () => stage.promote(1));
+  expectNoDoubt(stage, writeFor(stage, 3_000));
+  stage.until("node1 leads", () => stage.leads(1));
+}
+
 /** Node 1 is preferred. It takes over, refuses to be replaced, and returns after each restart. */
 export function preferredLeads(stage: Stage): void {
   for (let restart = 0; restart < 4; restart++) {

@@ -170,6 +170,11 @@ export const SCHEDULES = {
   "successor-dies": { finds: undefined, needs: FIVE_NAME_1, play: handovers.successorDies },
   "successor-late": { finds: undefined, needs: FIVE_NAME_1, play: handovers.successorComesLate },
   "promotion-drains": { finds: undefined, needs: AUTOMATIC, play: handovers.promotionUnderLoad },
+  "promotion-drains-late": {
+    finds: undefined,
+    needs: AUTOMATIC,
+    play: handovers.promotionBesideDeadNode,
+  },
   "preferred-leads": { finds: undefined, needs: PREFERS_1, play: handovers.preferredLeads },
   "preferred-crashes": {
     finds: undefined,

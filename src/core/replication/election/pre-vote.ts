@@ -76,6 +76,8 @@ export class PreVote {
   #leaderSentAtMs = Number.NEGATIVE_INFINITY;
   /** The leader that a manual campaign has asked to commit its pending writes, and when. */
   #drain: { readonly slot: number; readonly generation: number; readonly atMs: number } | undefined;
+  /** By slot, how many queries are unanswered, apart from those that ask for a drain. */
+  readonly #unanswered = new Map<number, number>();
 
   constructor(options: PreVoteOptions) {
     this.#options = options;
@@ -128,7 +130,11 @@ export class PreVote {
     const { group } = state.options;
     const slot = links.slotOf(index);
     const copy = copyOf(campaign, slot);
-    const generation = (slot === this.#drain?.slot ? this.#drain : campaign.assigned)?.generation;
+    const drain = slot === this.#drain?.slot ? this.#drain : undefined;
+    if (drain === undefined && links.peers[index]?.connected) {
+      this.#unanswered.set(slot, (this.#unanswered.get(slot) ?? 0) + 1);
+    }
+    const generation = (drain ?? campaign.assigned)?.generation;
     const defers = slot === this.#deferral.preferred;
     const positions = state.knownPositions;
     const preVote = { group, copy, generation: generation ?? 0, defers, positions };
@@ -142,10 +148,16 @@ export class PreVote {
     }
   }
 
-  /** Records a reply. Returns false if it describes a different replica than the expected one. */
+  /** Records a reply. Returns false if it is outdated, or describes an unexpected replica. */
   onState(slot: number, reply: StateMessage): boolean {
     if (reply.copy !== copyOf(this.#options.campaign, slot)) {
       return false;
+    }
+    const unanswered = this.#unanswered.get(slot) ?? 0;
+    if (unanswered > 0) {
+      this.#unanswered.set(slot, unanswered - 1);
+      // This replies to a query from before the drain, so the leader may still have pending writes.
+      if (slot === this.#drain?.slot) return false;
     }
     // Each incarnation counts once, even if it has already replied at another address.
     for (const [other, { voteState }] of this.#answers) {
@@ -159,6 +171,7 @@ export class PreVote {
 
   /** Discards the reply of a member whose link has closed. */
   forget(slot: number): void {
+    this.#unanswered.delete(slot);
     this.#answers.delete(slot);
   }
 
