@@ -305,7 +305,7 @@ module.exports = {
       to: [
         inside("console"),
         inBase("arrays|databases|json-text|words|collection-types|duration|order-statistic"),
-        inBase("binary-keys|cardinality"),
+        inBase("binary-keys|delimiters|cardinality"),
         "^src/server/contracts/quorum-risk\\.ts$",
         "^node_modules/preact/",
       ],

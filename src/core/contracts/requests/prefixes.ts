@@ -6,9 +6,6 @@ import type { Usage } from "../api/answers.ts";
 import { about, list, object, orNull, rare, real, type TypeOf, text, whole } from "../schema.ts";
 import type { Origin } from "./origin.ts";
 
-/** What ends a prefix for people: keys are named like paths, or with colons as in Redis. */
-export const USUAL_DELIMITERS: readonly string[] = ["/", ":"];
-
 /** Selects the keys with a prefix, and groups them by delimiters, none of which is empty. */
 export interface Grouping {
   readonly prefix: string;

@@ -7,7 +7,7 @@ import {
   keyToBase64Url,
   printableKey,
 } from "#base/encoding/binary-keys.ts";
-import { USUAL_DELIMITERS } from "#core/contracts/requests/prefixes.ts";
+import { USUAL_DELIMITERS } from "#base/keyspace/delimiters.ts";
 
 /** The path of a key under `base`, which is empty for the page's own node. */
 export function pathOfKey(base: string, key: string, query = ""): string {

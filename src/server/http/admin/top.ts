@@ -1,6 +1,6 @@
 /** `GET /top`: samples this node's requests, for `kvnode top`. */
 
-import { USUAL_DELIMITERS } from "#core/contracts/requests/prefixes.ts";
+import { USUAL_DELIMITERS } from "#base/keyspace/delimiters.ts";
 import { text } from "#core/contracts/schema.ts";
 import { RANKED_ROWS, SAMPLE, SAMPLE_MS_MAX, type Sample } from "../../contracts/top/sample.ts";
 import { checkScope } from "../../security/scope.ts";

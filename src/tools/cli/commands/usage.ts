@@ -1,11 +1,11 @@
 /** `kvnode usage`: which prefixes have the most data. */
 
 import { type Command, Option } from "commander";
+import { USUAL_DELIMITERS } from "#base/keyspace/delimiters.ts";
 import { maxOf } from "#base/structures/arrays.ts";
 import { kvnode } from "#base/text/terms.ts";
 import { count, size } from "#base/text/words.ts";
 import type { Usage } from "#core/contracts/api/answers.ts";
-import { USUAL_DELIMITERS } from "#core/contracts/requests/prefixes.ts";
 import { pathWith, type Query } from "../../client/keys.ts";
 import { Progress, printJson, printNote, printTable, showKey } from "../io/output.ts";
 import { type NodeClient, requestKeys } from "../nodes/node-client.ts";

@@ -1,7 +1,7 @@
 import { expect, test } from "bun:test";
 import { keyFromBytes } from "#base/encoding/binary-keys.ts";
+import { USUAL_DELIMITERS } from "#base/keyspace/delimiters.ts";
 import { systemClock } from "#base/scheduling/system-clock.ts";
-import { USUAL_DELIMITERS } from "#core/contracts/requests/prefixes.ts";
 import { storedKey } from "#core/entries/keys/databases.ts";
 import { SHOWN_KEY_UNITS } from "#server/contracts/top/sample.ts";
 import { clientOf, EXACT_PER_SECOND, SAMPLES_MAX, Sampler } from "#server/contracts/top/sampler.ts";

@@ -5,7 +5,8 @@
  */
 
 import { fromByteString } from "#base/encoding/utf8.ts";
-import { DELIMITERS_MAX, USUAL_DELIMITERS } from "#core/contracts/requests/prefixes.ts";
+import { USUAL_DELIMITERS } from "#base/keyspace/delimiters.ts";
+import { DELIMITERS_MAX } from "#core/contracts/requests/prefixes.ts";
 import { SAMPLE_MS_MAX } from "../../../contracts/top/sample.ts";
 import { syntaxError } from "../../resp/errors.ts";
 import type { Args } from "../../resp/parser.ts";
