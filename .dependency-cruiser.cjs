@@ -213,8 +213,9 @@ module.exports = {
       to: [
         inside("contracts", "entries"),
         PURE_BASE,
-        // The slow log and write traces format times, and the schema of an event lists its types.
-        inBase("words|duration|log-events"),
+        // The slow log and write traces format times, the schema of an event lists its types, and
+        // `hello` omits the default priority.
+        inBase("words|duration|log-events|leader-priority"),
         "^node_modules/@sinclair/typebox/",
       ],
       toTypes: ["^src/base/clock\\.ts$"],
@@ -398,7 +399,7 @@ module.exports = {
       from: { path: inside("diagnosis") },
       to: [
         inside("diagnosis"),
-        inBase("arrays|loopback|terms|words"),
+        inBase("arrays|leader-priority|loopback|terms|words"),
         "^src/server/contracts/quorum-risk\\.ts$",
       ],
       toTypes: [inside("contracts")],
