@@ -10,6 +10,7 @@ const BENCHMARKS: Record<string, () => Promise<Runnable<unknown>>> = {
   durability: async () => (await import("./durability/durability.ts")).durability,
   growth: async () => (await import("./growth/growth.ts")).growth,
   guard: async () => (await import("./guard/guard.ts")).guard,
+  handover: async () => (await import("./handover/handover.ts")).handover,
   latency: async () => (await import("./latency/latency.ts")).latency,
   limit: async () => (await import("./peers/peers.ts")).limit,
   partitioned: async () => (await import("./partitioned/partitioned.ts")).partitioned,
