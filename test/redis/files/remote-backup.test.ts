@@ -13,6 +13,7 @@ import { type GroupNode, runKvnode } from "../../support/processes/kvnode-proces
 import { startRedisServer } from "../../support/processes/redis-server.ts";
 import { hasReference, REFERENCES } from "../../support/processes/references.ts";
 import { LONG_SUITE } from "../../support/runner/tier.ts";
+import { startGroupShard } from "../cluster/shards.ts";
 import { dial, hasRedis, portOf, redisNodes } from "../nodes.ts";
 import { encode, OK, times, Wire } from "../wire.ts";
 
@@ -77,6 +78,27 @@ async function fileFrom(wire: Wire): Promise<Buffer | undefined> {
   if (!text.endsWith(mark)) return undefined;
   return Buffer.from(text.slice(head.length, -mark.length), "latin1");
 }
+
+describe.if(hasRedis())("in cluster mode,", () => {
+  nodes.endWith("this block");
+
+  test("redis-cli --cluster backup saves every type, but other bare SYNCs fail", async () => {
+    const [owner, replica] = await startGroupShard(nodes);
+    await fillServer(owner, { keysPerType: 2, largeSize: 100, hasFieldTtls: true });
+    const folder = directory();
+    const command = [toolOf(REDIS, "cli"), "--cluster", "backup", `${HOST}:${replica}`];
+    const finished = await runKvnode([folder], { command });
+    const [file = ""] = readdirSync(folder).filter((name) => name.endsWith(".rdb"));
+    const path = join(directory(), "dump.rdb");
+    expect(finished.code, finished.stderr).toBe(0);
+    writeFileSync(path, readFileSync(join(folder, file)));
+    expect(await loadedBy(REDIS, { ...finished, path })).toEqual(await dumpServer(owner));
+    for (const lines of [["SYNC"], ["CLUSTER NODES", "REPLCONF listening-port 1", "SYNC"]]) {
+      using wire = new Wire(owner);
+      expect((await wire.oneByOne(lines)).at(-1)).toContain("Redis can't be a replica");
+    }
+  });
+});
 
 describe.if(hasRedis())("in a group,", () => {
   let leader: GroupNode;

@@ -21,6 +21,7 @@ import {
 import type { Client, Commands } from "../../session/client.ts";
 import { atNode, inGroup } from "../toolkit/shapes.ts";
 import { checkReaches, ownEndpoint, reaches } from "./advertised.ts";
+import { noteClusterTool } from "./replication.ts";
 
 const LAST_SLOT = HASH_SLOTS - 1;
 
@@ -120,6 +121,7 @@ async function shards(_: Args, client: Client): Promise<Reply> {
 }
 
 async function nodes(_: Args, client: Client): Promise<Reply> {
+  noteClusterTool(client);
   // Lettuce picks one of all nodes' replies, and could pick one without slots. It skips errors.
   const { owner, others } = await servedShardFor(client);
   const ownId = idOf(ownEndpoint(client, "Cluster"));

@@ -21,6 +21,16 @@ interface SyncOptions {
 }
 
 const SYNC_OPTIONS = new WeakMap<Client, SyncOptions>();
+const CLUSTER_TOOLS = new WeakSet<Client>();
+const OF_CLUSTER_BACKUP: SyncOptions = { isRdbOnly: true, readsMarks: true };
+
+/**
+ * `redis-cli --cluster backup` sends a bare SYNC after CLUSTER NODES, and understands the marks.
+ * Other senders of a bare SYNC expect a size, and would save an empty file.
+ */
+export function noteClusterTool(client: Client): void {
+  CLUSTER_TOOLS.add(client);
+}
 
 const REPLICA_OF = {
   summary: "Accepts only NO ONE on a single node, where it has no effect.",
@@ -92,7 +102,8 @@ function configure([, ...options]: Args, client: Client): Reply {
 
 function checkSync(_: Args, client: Client): void {
   const { server, queue, subscriber, tracker } = client;
-  const { isRdbOnly, readsMarks } = SYNC_OPTIONS.get(client) ?? {};
+  const implied = CLUSTER_TOOLS.has(client) ? OF_CLUSTER_BACKUP : {};
+  const { isRdbOnly, readsMarks } = SYNC_OPTIONS.get(client) ?? implied;
   if (queue !== undefined) fail("Command not allowed inside a transaction");
   if (server.service.partitioned !== undefined) {
     if (isRdbOnly) server.transfers.hasFailed = true;
