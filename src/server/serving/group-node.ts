@@ -49,6 +49,14 @@ export function serveGroupNode(
         ? extension.unloadedData
         : () => unloadedInDataDirectory(parts.settings);
       const membership = new MembershipCheck({ ...parts, node, clock, unloadedData });
+      let handedOver: Promise<boolean> | undefined;
+      async function handOver(): Promise<boolean> {
+        const { group } = node;
+        const led = group.leader !== undefined;
+        membership.stop();
+        await node.handOver(HAND_OVER_MS);
+        return led && group.follower.leadership !== undefined;
+      }
       return {
         node,
         directory: groupDirectory(node),
@@ -69,9 +77,9 @@ export function serveGroupNode(
           node.start();
           if (isStrict(configured.security.peerSecrets)) new AutoJoin(node, parts.logger).start();
         },
+        handOver: () => (handedOver = handOver()),
         end: async () => {
-          membership.stop();
-          await node.handOver(HAND_OVER_MS);
+          await (handedOver ?? handOver());
           await node.drain(DRAIN_MS);
           node.group.leader?.storeClockStep();
           const isSettled = () => node.group.leader === undefined || !node.group.replica.isDirty;
