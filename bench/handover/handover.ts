@@ -45,14 +45,9 @@ export const handover = defineBenchmark({
     const commands = new Map<string, string[]>(clients.map((name) => [name, COMMANDS[name]]));
     if (also !== undefined) commands.set(also, [also]);
     await using open = new AsyncDisposableStack();
-    const systems: { shard: Shard; writers: Writer[] }[] = [];
-    for (const start of [startRedis, startGroup]) {
-      const shard = await start(open, directory);
-      const writers = [...commands].map((each) => open.use(new Writer(...each, shard.ports)));
-      systems.push({ shard, writers });
-    }
+    const shards: Shard[] = [await startRedis(open, directory), await startGroup(open, directory)];
     for (let round = 1; round <= rounds; round++) {
-      for (const { shard, writers } of systems) samples.push(...(await runChanges(shard, writers)));
+      for (const shard of shards) samples.push(...(await runChanges(shard, commands)));
       console.error(`Round ${round} of ${rounds}`);
     }
   },
@@ -71,18 +66,21 @@ export const handover = defineBenchmark({
   },
 });
 
-async function runChanges(shard: Shard, writers: readonly Writer[]): Promise<Sample[]> {
+async function runChanges(shard: Shard, commands: Map<string, string[]>): Promise<Sample[]> {
   const samples: Sample[] = [];
   for (const [change, run] of Object.entries(shard.changes)) {
-    for (const writer of writers) await writer.pauseBetween(Date.now(), Date.now());
+    // Each change gets new clients, because phpredis 5.3 crashes at Redis's third failover.
+    using open = new DisposableStack();
+    const writers = [...commands].map((each) => open.use(new Writer(...each, shard.ports)));
+    for (const writer of writers) await writer.untilWritten(Date.now(), `before ${change}`);
     const sinceMs = Date.now();
     await run();
     // Sleep instead of polling, which would compete with the clients.
     await Bun.sleep(AFTERMATH_MS);
     const untilMs = Date.now();
     for (const writer of writers) {
-      const pause = await writer.pauseBetween(sinceMs, untilMs);
-      samples.push({ client: writer.name, change, ...pause });
+      await writer.untilWritten(untilMs, `after ${change}`);
+      samples.push({ client: writer.name, change, ...writer.pauseSince(sinceMs) });
     }
     await shard.repair?.();
   }

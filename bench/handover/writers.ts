@@ -34,15 +34,18 @@ export class Writer implements Disposable {
     this.#process = startKvnode(ports.map(String), { command: [...EXIT_WITH_PARENT, ...command] });
   }
 
-  /** Waits for a write after `untilMs`, and describes the time from the last before `sinceMs`. */
-  async pauseBetween(sinceMs: number, untilMs: number) {
-    const printed = () => this.#process.stdout().split("\n").slice(0, -1);
-    const hasWritten = () => timeOf(printed().at(-1)) > untilMs;
+  /** Waits for a write after `atMs`. `when` names that moment in the error. */
+  async untilWritten(atMs: number, when: string): Promise<void> {
+    const hasWritten = () => timeOf(this.#lines().at(-1)) > atMs;
     await waitUntil(hasWritten, { timeoutMs: PAUSE_MS_MAX }).catch(() => {
-      const said = this.#process.stderr().trim() || printed().at(-1);
-      throw new BenchError(`${this.name} does not write: ${said}`);
+      const said = this.#process.stderr().trim() || this.#lines().at(-1);
+      throw new BenchError(`${this.name} does not write ${when}; its last output is: ${said}`);
     });
-    const lines = printed();
+  }
+
+  /** The longest pause and the errors, from the last write before `sinceMs`. */
+  pauseSince(sinceMs: number) {
+    const lines = this.#lines();
     const first = lines.findLastIndex((line) => timeOf(line) <= sinceMs);
     const during = lines.slice(Math.max(0, first));
     const times = during.map(timeOf).filter(Number.isFinite);
@@ -52,6 +55,10 @@ export class Writer implements Disposable {
 
   [Symbol.dispose](): void {
     this.#process.kill("SIGKILL");
+  }
+
+  #lines(): string[] {
+    return this.#process.stdout().split("\n").slice(0, -1);
   }
 }
 
