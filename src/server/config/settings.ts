@@ -39,6 +39,17 @@ export interface RedisPlace {
   readonly setBy: { readonly host: string; readonly port: string };
 }
 
+/** What Redis's directives say about the address of a node in cluster mode. */
+export interface Announced {
+  /** Where clients are sent: `ip` or `hostname`. */
+  readonly host: string | undefined;
+  readonly port: number | undefined;
+  readonly ip: string | undefined;
+  readonly hostname: string | undefined;
+  /** Set if the node has a TLS port beside a plain one. */
+  readonly tlsPort: number | undefined;
+}
+
 export interface User {
   readonly name: string;
   readonly role: "read" | "write" | "admin";
@@ -93,6 +104,8 @@ export interface ReplicaSettings {
   readonly requestTimeoutMs: number | undefined;
   /** Where Redis clients connect. Undefined for HOST and REDIS_PORT, with the node's TLS. */
   readonly redisPlaces: readonly RedisPlace[] | undefined;
+  /** Never set beside REDIS_ADDRESS. */
+  readonly redisAnnounced?: Announced | undefined;
   /** An idle Redis connection is closed after this time. 0 leaves it open. */
   readonly redisIdleSeconds: number;
   /** TCP probes a silent Redis connection after this time. 0 turns the probes off. */

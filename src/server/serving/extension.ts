@@ -42,7 +42,14 @@ export interface ExtensionParts extends Pick<ProcessParts, "stopping" | "stop" |
   readonly node: Node;
   readonly server: Pick<
     RedisParts,
-    "service" | "libraries" | "maxValueBytes" | "budgets" | "clientLimits" | "scripts" | "transfers"
+    | "service"
+    | "libraries"
+    | "maxValueBytes"
+    | "budgets"
+    | "clientLimits"
+    | "scripts"
+    | "transfers"
+    | "discovery"
   >;
   readonly garbage: YoungGarbage;
   /** Undefined for a node in memory. */

@@ -10,6 +10,7 @@ import type { GroupNodeSettings } from "../../config/settings.ts";
 import type { SettingName } from "../../config/table.ts";
 import type { Parsed } from "../../config/values.ts";
 import { DEFAULT_SAVE_RULES, type FileSettings, persists, stopModeOf } from "../file-settings.ts";
+import { takeAnnounced } from "./announce.ts";
 import { clientLimitsOf } from "./clients.ts";
 import { notesOnIgnored } from "./ignored.ts";
 import { limitsOf, processLimitsOf, SCRIPT_MS, valueLimitOf } from "./limits.ts";
@@ -60,7 +61,7 @@ export function translate(config: RedisConfig, env: Environment, terminal = fals
   };
   const ignored = new Map(config.ignored);
   const leadsLast = isMember && takePriorityZero(ignored);
-  const notes = [...notesOnIgnored(ignored), ...(leadsLast ? [CAN_STILL_LEAD] : [])];
+  const notes = leadsLast ? [CAN_STILL_LEAD] : [];
   const limits = limitsOf(values, availableMemory(), notes);
   const preset = {
     ...networkOf(values, own, isMember),
@@ -82,6 +83,8 @@ export function translate(config: RedisConfig, env: Environment, terminal = fals
   if (places.length === 0 && node.redisSocket === undefined) {
     throw new SettingError("No client could connect: set port, tls-port or unixsocket.");
   }
+  const redisAnnounced = takeAnnounced(ignored, node, places);
+  notes.unshift(...notesOnIgnored(ignored));
   const users = usersOf(config, node.security.users?.[0], notes);
   const protects = values["protected-mode"] ?? isProtectedByDefault(env);
   const http = { host: node.host, ...(node.security.tls.TLS_CERT && ({ tls: true } as const)) };
@@ -90,7 +93,6 @@ export function translate(config: RedisConfig, env: Environment, terminal = fals
   const exposure = { users, protects, isMember, tlsPolicy, ports };
   const { isProtected, ...access } = accessOf(node, exposure);
   const effective = { node, files: isMember ? undefined : files, bind, protects };
-  const parameters = parametersOf(config, effective);
   const disabledCommands = [...new Set([...node.disabledCommands, ...config.disabledCommands])];
   return {
     ...read,
@@ -112,7 +114,8 @@ export function translate(config: RedisConfig, env: Environment, terminal = fals
       protectedMode: isProtected ? "redis" : undefined,
       ...clientLimitsOf(values, node, notes),
       redisPlaces: places,
-      redisParameters: parameters,
+      redisAnnounced,
+      redisParameters: parametersOf(config, effective),
       dataMemoryBytes: limits.MAX_MEMORY ?? node.maxMemoryBytes,
       reportedMemory: "data",
       readsOnFailedDisk: !isMember,

@@ -8,6 +8,7 @@ import { IMMUTABLE } from "../../redis/resp/errors.ts";
 import type { Configuration } from "../../redis/session/parts.ts";
 import { REDIS_CLIENTS_MAX } from "../../serving/commands.ts";
 import type { ExtensionParts } from "../../serving/extension.ts";
+import { ANNOUNCING } from "../config/announce.ts";
 import { type Changes, isDirective, readChange } from "../config/changes.ts";
 import { scriptTimeoutOf } from "../config/limits.ts";
 import {
@@ -71,6 +72,9 @@ export class LiveConfig implements Configuration {
       throw new NotAllowed(
         `${IMMUTABLE}. This node has joined a group, so set it on each member at its start.`,
       );
+    }
+    if (ANNOUNCING.test(name) && this.#parts.server.discovery.mode === "cluster") {
+      throw new NotAllowed(`${IMMUTABLE}. Set it when the node starts.`);
     }
     const changes = readChange(name, value);
     if (changes === undefined) {

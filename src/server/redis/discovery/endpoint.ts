@@ -4,6 +4,7 @@ import { createHash } from "node:crypto";
 import { mixBits, sha256Prefix } from "#base/encoding/hash.ts";
 import { hostnameOf, isLoopback } from "#base/endpoints/loopback.ts";
 import { maxOf } from "#base/structures/arrays.ts";
+import type { Announced } from "../../config/settings.ts";
 
 export interface Endpoint {
   /** An IPv6 address has no brackets. */
@@ -11,19 +12,29 @@ export interface Endpoint {
   readonly port: string;
   /** Whether the host comes from a loopback ADDRESS, and so is useless on other machines. */
   readonly isLocal: boolean;
+  /** The announced names. Cluster clients also learn the one that is not `host`. */
+  readonly ip?: string | undefined;
+  readonly hostname?: string | undefined;
+  /** The port for cluster clients that use TLS, if it is not `port`. */
+  readonly tlsPort?: string | undefined;
 }
 
 interface Advertised {
   readonly address: string;
   readonly redisPort: number | undefined;
   readonly redisAddress: string | undefined;
+  readonly redisAnnounced?: Announced | undefined;
 }
 
 /** Undefined for a node without a Redis port. */
-export function endpointOf({ address, redisPort, redisAddress }: Advertised): Endpoint | undefined {
+export function endpointOf(settings: Advertised): Endpoint | undefined {
+  const { address, redisPort, redisAddress, redisAnnounced } = settings;
   if (redisPort === undefined) return undefined;
   if (redisAddress === undefined) {
-    return { host: hostnameOf(address), port: String(redisPort), isLocal: isLoopback(address) };
+    const { host, port = redisPort, tlsPort, ...names } = redisAnnounced ?? {};
+    const isLocal = host === undefined && isLoopback(address);
+    const ports = { port: String(port), tlsPort: tlsPort?.toString() };
+    return { host: host ?? hostnameOf(address), isLocal, ...ports, ...names };
   }
   const port = redisAddress.slice(redisAddress.lastIndexOf(":") + 1);
   return { host: hostnameOf(`http://${redisAddress}`), port, isLocal: false };

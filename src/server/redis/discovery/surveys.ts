@@ -118,17 +118,21 @@ export class Surveys {
 
 function encode({ id, led, endpoint, health, isCluster }: Description): string[] {
   const { host = "", port = "", isLocal = false } = endpoint ?? {};
-  return [String(led), host, port, isLocal ? "local" : "", health, id, isCluster ? "cluster" : ""];
+  const { ip = "", hostname = "", tlsPort = "" } = endpoint ?? {};
+  const [local, mode] = [isLocal ? "local" : "", isCluster ? "cluster" : ""];
+  // 1.0.0-rc.2 ignores the fields after `mode`.
+  return [String(led), host, port, local, health, id, mode, ip, hostname, tlsPort];
 }
 
 function decode(fields: readonly string[], own: Description): Description {
-  const [led, host, port, local, health, id = "", mode] = fields;
+  const [led, host, port, local, health, id = "", mode, ...announced] = fields;
+  const [ip, hostname, tlsPort] = announced.map((field) => field || undefined);
   const isLocal = local === "local";
   const isCluster = mode === "cluster";
   // A node in another mode would not send cluster clients away when it is cut off.
   const suitsClients = isCluster || !own.isCluster;
   const isUsable = host && port && (!isLocal || own.endpoint?.isLocal) && suitsClients;
-  const endpoint = isUsable ? { host, port, isLocal } : undefined;
+  const endpoint = isUsable ? { host, port, isLocal, ip, hostname, tlsPort } : undefined;
   return {
     id,
     led: Number(led),

@@ -2,7 +2,7 @@
 
 import { hashSlotOf } from "#base/keyspace/hash-slot.ts";
 import { isReadOnlyScript } from "../commands/scripting/scripts.ts";
-import { reaches } from "../commands/server/advertised.ts";
+import { portFor, reaches } from "../commands/server/advertised.ts";
 import { keyArguments } from "../commands/toolkit/plans.ts";
 import type { Args } from "../resp/parser.ts";
 import { ReplyError } from "../resp/reply.ts";
@@ -41,5 +41,5 @@ function mayWrite(command: NamedCommand, args: Args, client: Client): boolean {
 function movedFor(key: string, client: Client): Moved | undefined {
   const owner = client.server.discovery.otherOwner();
   if (owner === undefined || !reaches(client, owner)) return undefined;
-  return new Moved(`MOVED ${hashSlotOf(key)} ${owner.host}:${owner.port}`);
+  return new Moved(`MOVED ${hashSlotOf(key)} ${owner.host}:${portFor(client, owner)}`);
 }

@@ -16,6 +16,11 @@ export function ownEndpoint({ server }: Client, mode: "Sentinel" | "Cluster"): E
   );
 }
 
+/** As in Redis Cluster, a client is sent to the kind of port that it uses. */
+export function portFor({ controls }: Client, { port, tlsPort = port }: Endpoint): number {
+  return Number(controls.usesTls ? tlsPort : port);
+}
+
 export function reaches({ ip }: Client, { isLocal }: Endpoint): boolean {
   return !isLocal || ON_THIS_MACHINE.test(ip);
 }

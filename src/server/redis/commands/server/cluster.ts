@@ -20,7 +20,7 @@ import {
 } from "../../resp/reply.ts";
 import type { Client, Commands } from "../../session/client.ts";
 import { atNode, inGroup } from "../toolkit/shapes.ts";
-import { checkReaches, ownEndpoint, reaches } from "./advertised.ts";
+import { checkReaches, ownEndpoint, portFor, reaches } from "./advertised.ts";
 import { noteClusterTool } from "./replication.ts";
 
 const LAST_SLOT = HASH_SLOTS - 1;
@@ -96,8 +96,13 @@ async function servedShardFor(client: Client): Promise<Shard & { readonly owner:
 async function slots(_: Args, client: Client): Promise<Reply> {
   const { owner, others } = await servedShardFor(client);
   const replicas = others.filter(({ isUp }) => isUp).map(({ endpoint }) => endpoint);
-  const describe = (at: Endpoint) =>
-    array([bulk(at.host), integer(Number(at.port)), bulk(idOf(at)), map(client.protocol, {})]);
+  const describe = (at: Endpoint) => {
+    const otherNames = map(client.protocol, {
+      ...(at.ip && at.ip !== at.host && { ip: bulk(at.ip) }),
+      ...(at.hostname && at.hostname !== at.host && { hostname: bulk(at.hostname) }),
+    });
+    return array([bulk(at.host), integer(portFor(client, at)), bulk(idOf(at)), otherNames]);
+  };
   return array([array([integer(0), integer(LAST_SLOT), ...[owner, ...replicas].map(describe)])]);
 }
 
@@ -107,10 +112,11 @@ async function shards(_: Args, client: Client): Promise<Reply> {
   const describe = ({ endpoint, isUp }: ShardNode) =>
     map(protocol, {
       id: bulk(idOf(endpoint)),
-      // A node advertises one port, although it may have both kinds. Clients look for their own.
-      [controls.usesTls ? "tls-port" : "port"]: integer(Number(endpoint.port)),
-      ip: bulk(endpoint.host),
+      // Clients look only for their own kind of port.
+      [controls.usesTls ? "tls-port" : "port"]: integer(portFor(client, endpoint)),
+      ip: bulk(endpoint.ip ?? endpoint.host),
       endpoint: bulk(endpoint.host),
+      ...(endpoint.hostname && { hostname: bulk(endpoint.hostname) }),
       role: bulk(endpoint === owner ? "master" : "replica"),
       // Surveys carry no offsets, and clients take a replica at 0 for one that is still loading.
       "replication-offset": integer(1),
@@ -130,10 +136,11 @@ async function nodes(_: Args, client: Client): Promise<Reply> {
     const id = idOf(endpoint);
     const isReplica = endpoint !== owner;
     const flags = [id === ownId && "myself", isReplica ? "slave" : "master", !isUp && "fail"];
+    const { host, ip = host, hostname } = endpoint;
     return [
       id,
       // There is no cluster bus, whose port would follow the `@`.
-      `${endpoint.host}:${endpoint.port}@0`,
+      `${ip}:${portFor(client, endpoint)}@0${hostname ? `,${hostname}` : ""}`,
       flags.filter(Boolean).join(),
       isReplica ? idOf(owner) : "-",
       `0 0 ${epoch}`,
