@@ -10,6 +10,7 @@ import { EXIT_WITH_PARENT, nodeCommand } from "../cluster/processes.ts";
 import { BenchError } from "../runner/bench-error.ts";
 
 export const BASELINE = "CLUSTER FAILOVER";
+const FAILOVER_MS = 2_000;
 
 export interface Shard {
   readonly ports: readonly number[];
@@ -20,6 +21,11 @@ export interface Shard {
 
 export async function startRedis(open: AsyncDisposableStack, directory: () => string) {
   const ports = await startRedisShard(open, directory);
+  // Redis votes to replace a given master only once in twice this time.
+  for (const port of ports) {
+    using wire = new Wire(port);
+    await wire.ask(`CONFIG SET cluster-node-timeout ${FAILOVER_MS}`);
+  }
   let owner = 0;
   async function failOver(): Promise<void> {
     owner = (owner + 1) % ports.length;
@@ -39,7 +45,7 @@ export async function startGroup(open: AsyncDisposableStack, directory: () => st
   const ports = freePorts(3);
   const members: GroupNode[] = await nodes.group((index) => ({
     ...AS_CLUSTER,
-    FAILOVER_TIMEOUT: "2s",
+    FAILOVER_TIMEOUT: `${FAILOVER_MS}ms`,
     REDIS_PORT: `${ports[index]}`,
     DATA_DIR: directory(),
   }));
