@@ -52,6 +52,11 @@ export class ElectionTimer {
     this.#dueAtMs = this.#clock.nowMs() + this.#timeoutMs + this.#spreadMs();
   }
 
+  /** Restarts the timer for a named successor, which gets no more than the timeout. */
+  awaitSuccessor(): void {
+    this.#dueAtMs = this.#clock.nowMs() + this.#timeoutMs - this.#spreadMs();
+  }
+
   /**
    * Shortens the timer to a random delay, because the leader has announced that it stepped down.
    */

@@ -229,7 +229,7 @@ export class Roles {
       // If a successor was named, wait a full timeout. A rival could otherwise depose the successor
       // right after its election, which would fail the successor's writes.
       if (this.#expectsSuccessor) {
-        timer?.reset();
+        timer?.awaitSuccessor();
       } else {
         timer?.left();
         this.#awaited = undefined;
