@@ -114,6 +114,8 @@ export class Node {
   #tickedAtMs = 0;
   #stopTicking: Cancel = () => {};
   #stopping = false;
+  /** Such a node never catches up again, so it would seem to be waiting for an election. */
+  #hasHandedOver = false;
   #heardAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(given: NodeParts) {
@@ -407,7 +409,8 @@ export class Node {
     const { members, role } = this.settings;
     if (members !== undefined && role !== "worker") this.group.moveMembers(members);
     this.quorumSetting?.start();
-    this.clock.scheduler.holds = (ms) => !this.#stopping && this.#urgency.holdsSlowJobs(ms);
+    this.clock.scheduler.holds = (ms) =>
+      !this.#stopping && !this.#hasHandedOver && this.#urgency.holdsSlowJobs(ms);
     this.#stopTicking = this.clock.every(TICK_EVERY_MS, () => this.#tick());
     for (const group of this.#groups.values()) {
       group.roles.start();
@@ -428,6 +431,7 @@ export class Node {
       return;
     }
     await poll(this.clock, () => group.follower.leadership !== undefined, { timeoutMs });
+    this.#hasHandedOver = true;
   }
 
   /** Stops accepting writes, and resolves when no request is waiting or after `timeoutMs`. */
