@@ -1,4 +1,4 @@
-/** The two systems, and their ways to hand the slots over. A change resolves once it has settled. */
+/** The two systems, and their ways to hand over. A change resolves once it has settled. */
 import { AS_CLUSTER, startRedisShard, untilListed } from "../../test/redis/cluster/shards.ts";
 import { Wire } from "../../test/redis/wire.ts";
 import { Credentials } from "../../test/support/processes/credentials.ts";

@@ -57,6 +57,7 @@ const TIMERS = {
   "core/replication/follower/snapshot-loader.ts": 1,
   "core/replication/rollback/lost-writes.ts": 1,
   // Timeouts, retries and reports.
+  "server/serving/peer-node.ts": 1,
   "core/engine/blocking/wait-request.ts": 1,
   "core/replication/clock/clock-keeper.ts": 1,
   "core/replication/election/candidate.ts": 3,

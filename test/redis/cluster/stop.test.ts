@@ -13,8 +13,6 @@ test("a leader that stops redirects its clients to its successor before it close
   using writer = dial(leader);
   using consumer = dial(leader);
   const popped = consumer.ask("BLPOP count:jobs 0");
-  // An election holds back the clients that have had a slow command, whatever its result.
-  await writer.oneByOne(["READONLY", ["EVAL_RO", "for _ = 1, 5e7 do end", "1", "count"]]);
   let count = 0;
   let reply = await writer.ask("INCR count");
   const stopped = leader.stop();

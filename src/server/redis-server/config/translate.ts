@@ -84,7 +84,7 @@ export function translate(config: RedisConfig, env: Environment, terminal = fals
     throw new SettingError("No client could connect: set port, tls-port or unixsocket.");
   }
   const redisAnnounced = takeAnnounced(ignored, node, places);
-  notes.unshift(...notesOnIgnored(ignored));
+  const allNotes = () => [...notesOnIgnored(ignored), ...notes];
   const users = usersOf(config, node.security.users?.[0], notes);
   const protects = values["protected-mode"] ?? isProtectedByDefault(env);
   const http = { host: node.host, ...(node.security.tls.TLS_CERT && ({ tls: true } as const)) };
@@ -124,7 +124,7 @@ export function translate(config: RedisConfig, env: Environment, terminal = fals
       ...(opensHttp ? read.described : withoutHttp(read.described)),
       DISABLED_COMMANDS: disabledCommands.join() || "none",
     },
-    ignored: [...notes, ...notesOnOverridden(preset, own), ...read.ignored, ...misspelled],
+    ignored: [...allNotes(), ...notesOnOverridden(preset, own), ...read.ignored, ...misspelled],
     files,
     isMember,
     values,

@@ -42,6 +42,17 @@ describe("a leader that is shutting down", () => {
     await handedOver;
   });
 
+  test("holds no client back once it has a successor, although it never catches up", async () => {
+    const group = await cluster(2, 1);
+    // The nodes share one scheduler, which asks the node that started last.
+    const { node } = group.followers[1]!;
+    await group.outcome(node.group.roles.promote({ force: false }));
+    await group.clock.advance(1_000);
+    await group.outcome(node.handOver(2_000));
+    await group.clock.advance(300);
+    expect(node.clock.scheduler.holds?.(100)).toBe(false);
+  });
+
   test("waits for no successor if it is the only voter", async () => {
     const group = await cluster(0, 0);
     let hasEnded = false;
