@@ -114,7 +114,7 @@ export class Node {
   #tickedAtMs = 0;
   #stopTicking: Cancel = () => {};
   #stopping = false;
-  /** Such a node never catches up again, so it would seem to be waiting for an election. */
+  /** Such a node may never catch up, and would then seem to be waiting for an election. */
   #hasHandedOver = false;
   #heardAtMs = Number.NEGATIVE_INFINITY;
 

@@ -1,4 +1,5 @@
 /** Automatic failover: when a leader is replaced, when it is not, and when it steps down. */
+
 import { describe, expect, test } from "bun:test";
 import { HEALTHY_MS } from "#core/replication/election/succession.ts";
 import {
@@ -42,14 +43,12 @@ describe("a leader that is shutting down", () => {
     await handedOver;
   });
 
-  test("holds no client back once it has a successor, although it never catches up", async () => {
+  test("holds no client back once it has a successor", async () => {
     const group = await cluster(2, 1);
-    // The nodes share one scheduler, which asks the node that started last.
-    const { node } = group.followers[1]!;
-    await group.outcome(node.group.roles.promote({ force: false }));
-    await group.clock.advance(1_000);
+    const { node } = group.leader;
     await group.outcome(node.handOver(2_000));
-    await group.clock.advance(300);
+    // It no longer replies to its leader, so it may never catch up.
+    Object.defineProperty(node.group.follower.core, "synced", { value: false });
     expect(node.clock.scheduler.holds?.(100)).toBe(false);
   });
 
