@@ -7,6 +7,7 @@ import { ChunkedArray } from "../store/chunked-array.ts";
 import type { EntryStore } from "../store/entry-store.ts";
 import { ExpiryIndex } from "../store/expiry-index.ts";
 import { NO_RECORD } from "../store/places.ts";
+import { RankedSet } from "../store/ranked-set.ts";
 import { CountsSinceFlush } from "./counts-since-flush.ts";
 import { DatabaseCounts } from "./database-counts.ts";
 
@@ -34,6 +35,8 @@ export class LiveKeys {
    */
   readonly #expiries: (ExpiryIndex | undefined)[] = [];
   readonly #positions = new ChunkedArray(Int32Array);
+  /** By database, the keys without a TTL, so that eviction finds them without the order of keys. */
+  readonly #lasting: (RankedSet | undefined)[] = [];
   #expiringKeys = 0;
   #internal = 0;
   /**
@@ -74,6 +77,12 @@ export class LiveKeys {
     return databases.flatMap((database) => this.#expiries[database] ?? []);
   }
 
+  /** Returns disjoint sets of record numbers, which together are the keys in `scope`. */
+  numbersIn({ databases, needsTtl }: EvictionScope): (ExpiryIndex | RankedSet)[] {
+    const lasting = needsTtl ? [] : databases.flatMap((database) => this.#lasting[database] ?? []);
+    return [...this.expiriesOf(databases), ...lasting];
+  }
+
   count({ databases, needsTtl }: EvictionScope): number {
     const sizeOf = (it: number) => (needsTtl ? this.#expiries[it]?.size : this.countsOf(it).keys);
     return databases.reduce((sum, database) => sum + (sizeOf(database) ?? 0), 0);
@@ -88,6 +97,8 @@ export class LiveKeys {
     for (const part of [this.internalExpiries, this.fieldExpiries, this.#positions]) part.save(to);
     for (const database of ALL_DATABASES) {
       this.countsOf(database).save(to);
+      to.numbers(this.#lasting[database] ? 1 : 0);
+      this.#lasting[database]?.save(to);
       to.numbers(this.#expiries[database] ? 1 : 0);
       this.#expiries[database]?.save(to, true);
     }
@@ -102,6 +113,7 @@ export class LiveKeys {
     }
     for (const database of ALL_DATABASES) {
       this.countsOf(database).restore(from);
+      if (from.integer() === 1) yield* this.#lastingOf(database).restore(from);
       if (from.integer() === 0) continue;
       this.#expiries[database] = new ExpiryIndex(this.#positions);
       yield* this.#expiries[database].restore(from, true);
@@ -143,6 +155,12 @@ export class LiveKeys {
   #countKey(database: number, number: number, expiresAtMs: number | undefined, sign: 1 | -1): void {
     this.countsOf(database).count(expiresAtMs, sign);
     if (!this.sinceFlush.isEmpty) this.sinceFlush.count(database, number, sign);
+    if (expiresAtMs === undefined) this.#lastingOf(database).change(number, sign);
+  }
+
+  #lastingOf(database: number): RankedSet {
+    this.#lasting[database] ??= new RankedSet();
+    return this.#lasting[database];
   }
 
   #countInternal(number: number, sign: 1 | -1): void {
@@ -153,8 +171,12 @@ export class LiveKeys {
   }
 
   renumber(from: number, to: number): void {
+    const database = this.#store.databaseOf(to);
     if (this.#positions.get(from) > 0) {
-      this.#expiries[this.#store.databaseOf(to) ?? 0]?.renumber(from, to);
+      this.#expiries[database ?? 0]?.renumber(from, to);
+    } else if (database !== undefined && !this.#store.records.isTombstone(to)) {
+      this.#lastingOf(database).change(from, -1);
+      this.#lastingOf(database).change(to, 1);
     }
     this.internalExpiries.renumber(from, to);
     this.fieldExpiries.renumber(from, to);
@@ -162,7 +184,7 @@ export class LiveKeys {
 
   /** Releases the memory for record numbers that the store no longer uses. */
   trim(): void {
-    for (const index of this.#expiries) index?.trim(this.#store.highest);
+    for (const index of [...this.#expiries, ...this.#lasting]) index?.trim(this.#store.highest);
     this.internalExpiries.trim(this.#store.highest);
     this.fieldExpiries.trim(this.#store.highest);
   }

@@ -80,6 +80,10 @@ function contentsOf(replica: Replica) {
     expired: replica.expiredKeys(500, ALL).sort(),
     expiredInternal: replica.expiredInternalKeys(500, ALL).sort(),
     expiredFields: replica.expiredFields(500, ALL).sort(),
+    evictable: Array.from(
+      replica.evictable({ databases: [0, 3], needsTtl: false }).leastUsed(0, 2 ** 20),
+      ({ key }) => key,
+    ).sort(),
     databases: [0, 3].map((database) => replica.databaseStats(database, () => 0)),
     counts: [keys, internalKeys, tombstones, tombstoneBytes, bytes, newest, collections.keys],
   };
