@@ -19,6 +19,7 @@ import { type KvnodeOptions, startKvnode } from "../systems/kvnode.ts";
 import { SYSTEMS } from "../systems/systems.ts";
 import { type Point, resolvePoint, WORKLOAD_NAMES } from "../workloads.ts";
 import { checkAgainst, freshCopy, takeBuilds, takeCurrent } from "./builds.ts";
+import { compareSingleNodes } from "./single.ts";
 import { analyze } from "./verdicts.ts";
 
 const CONNECTIONS_MAX = 1_000;
@@ -41,7 +42,7 @@ export function parsePoints(text: string): Point[] {
 }
 
 const OPTIONS = {
-  only: common.only(["builds", "security"] as const),
+  only: common.only(["builds", "single", "security"] as const),
   against: optional(
     "--against <revision>",
     "revision to compare with (default: the last release; otherwise HEAD, or HEAD~1 if the " +
@@ -86,14 +87,14 @@ export const guard = defineSuite({
   command: "bench:guard",
   about:
     "Compares the working tree with another build. Runs a group of six nodes for each build and " +
-    "loads them alternately, cold and warm. Then compares writes with and without TLS, tokens " +
-    "and a peer secret. Takes about ten minutes.",
+    "loads them alternately, cold and warm. Then compares the CPU time of single nodes, and " +
+    "writes with and without TLS, tokens and a peer secret. Takes about fifteen minutes.",
   options: OPTIONS,
   check({ only, points, resp, ...builds }) {
     const reject = (message: string) => {
       throw new BenchError(message, EXIT_USAGE);
     };
-    if (!only.includes("builds") && writesOf(points).length === 0) {
+    if (only.every((part) => part === "security") && writesOf(points).length === 0) {
       reject("--only security compares writes; add a point such as writes-20 to --points.");
     }
     checkAgainst(builds);
@@ -103,16 +104,23 @@ export const guard = defineSuite({
   async measure(session, options) {
     const directory = await session.makeDirectory();
     console.error("Building…");
-    const both = options.only.includes("builds") ? await takeBuilds(options, directory) : undefined;
+    const needsBoth = options.only.some((part) => part !== "security");
+    const both = needsBoth ? await takeBuilds(options, directory) : undefined;
     const { name, executable } =
       both?.current ?? (await takeCurrent(options.executable, directory));
     const builds = `current: ${name}${both ? `; other: ${both.other.name}` : ""}`;
     session.results.environment.set("Nodes", builds);
     console.error(builds);
-    if (both !== undefined) {
+    if (both !== undefined && options.only.includes("builds")) {
       const { resp } = options;
       const other = { executable: both.other.executable, resp };
       await comparePair(session, "builds", { other, current: { executable, resp } }, options);
+    }
+    if (both !== undefined && options.only.includes("single")) {
+      const executables = { current: executable, other: both.other.executable };
+      // There are eight loads, so each gets fewer pairs than a point of the groups.
+      const pairs = Math.ceil(options.pairs / options.rounds / 4);
+      await compareSingleNodes(session, executables, { ...options, starts: options.rounds, pairs });
     }
     const points = writesOf(options.points);
     if (!options.only.includes("security") || points.length === 0) return;

@@ -17,10 +17,8 @@ export function analyze(series: readonly Series[], options: { failIfSlower: bool
   const builds = compare(of("builds"), RATIO_MEASURES);
   const cold = compare(of("builds, cold"), RATIO_MEASURES);
   const security = compare(of("security"), ["perSecond"]);
-  const regressions = [
-    ...builds.filter(({ verdict }) => verdict === "slower"),
-    ...security.filter(({ high }) => high < SECURED_SHARE_MIN),
-  ].map(({ system, point, measure }) => `${system} is slower: ${point}, ${AXES[measure]}.`);
+  const costlySecurity = security.filter(({ high }) => high < SECURED_SHARE_MIN);
+  const regressions = [...regressionsIn(builds), ...costlySecurity.map(describeRegression)];
   const failures = failuresOf(series);
   const points = builds.map((line) => [AXES[line.measure] ?? "", line.point, line.ratio] as const);
   const plot = barChart({
@@ -31,16 +29,8 @@ export function analyze(series: readonly Series[], options: { failIfSlower: bool
   });
   return {
     tables: [
-      tableOf(
-        `current / other, warm (equal: within ±${100 * EQUAL_WITHIN}%)`,
-        builds,
-        describeVerdict,
-      ),
-      tableOf(
-        `current / other, cold (the first ${count(COLD_OPERATIONS)} requests)`,
-        cold,
-        describeVerdict,
-      ),
+      buildsTable(`warm (equal: within ±${100 * EQUAL_WITHIN}%)`, builds),
+      buildsTable(`cold (the first ${count(COLD_OPERATIONS)} requests)`, cold),
       tableOf("secured / plain", security, ({ low, high }) => {
         if (low >= SECURED_SHARE_MIN) return `at least ${SECURED_SHARE_MIN}`;
         return high < SECURED_SHARE_MIN ? `below ${SECURED_SHARE_MIN}` : "undecided";
@@ -59,6 +49,20 @@ export function analyze(series: readonly Series[], options: { failIfSlower: bool
       ...(options.failIfSlower ? regressions : []),
     ],
   };
+}
+
+type Line = ReturnType<typeof compare>[number];
+
+export function buildsTable(title: string, lines: readonly Line[]): Table {
+  return tableOf(`current / other, ${title}`, lines, describeVerdict);
+}
+
+export function regressionsIn(lines: readonly Line[]): string[] {
+  return lines.filter(({ verdict }) => verdict === "slower").map(describeRegression);
+}
+
+function describeRegression({ system, point, measure }: Line): string {
+  return `${system} is slower: ${point}, ${AXES[measure]}.`;
 }
 
 function compare(all: readonly Series[], measures: readonly Measure[]) {
@@ -84,7 +88,7 @@ function involvesFollowers({ point }: Series): boolean {
 
 function tableOf(
   title: string,
-  lines: ReturnType<typeof compare>,
+  lines: readonly Line[],
   verdictOf: (estimate: RatioEstimate) => string,
 ): Table {
   const text = (value: number) => value.toLocaleString("en-US", { maximumSignificantDigits: 4 });

@@ -10,10 +10,10 @@ const BAR_COLOR = "#9ccdec";
 export function ratioPlot(
   points: string[],
   panels: readonly { name: string; cells: readonly ({ value: number } | undefined)[] }[],
-  statistic = "Medians",
+  { statistic = "Medians", title = "Throughput relative to Redis" } = {},
 ): Plot {
   const subtitle = `${statistic} of the rounds. The dashed line is Redis.`;
-  const base = frame({ title: "Throughput relative to Redis", subtitle, xName: "", yName: "" });
+  const base = frame({ title, subtitle, xName: "", yName: "" });
   const values = panels.map(({ cells }) => cells.map((cell) => cell?.value ?? "-"));
   const max = Math.ceil(2 * Math.max(1.1, ...values.flat().map((each) => Number(each) || 0))) / 2;
   const left = 40 + 7.5 * Math.max(...points.map((point) => point.length));

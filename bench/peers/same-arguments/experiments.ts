@@ -8,7 +8,7 @@ import { count } from "../../runner/words.ts";
 import { ask } from "../../systems/redis.ts";
 import { type Experiment, scaled } from "./plan.ts";
 import { MIB } from "./report.ts";
-import { alternate, type Run, startAll } from "./run.ts";
+import { alternate, type ExperimentRun, type Run, startAll } from "./run.ts";
 import { costsOf, type Server, settle } from "./server.ts";
 
 const STARTS_MAX = 3;
@@ -21,7 +21,7 @@ const EXPIRY_KEYS = 2_000_000;
 const EXPIRY_ROUND_FACTOR = 8;
 const TTL_SECONDS = 1;
 
-export const EXPERIMENTS: Record<Experiment, (run: Run) => Promise<void>> = {
+export const EXPERIMENTS: Record<Experiment, (run: ExperimentRun) => Promise<void>> = {
   hashes: measureHashes,
   "aof-load": measureAofLoad,
   expiry: measureExpiry,
@@ -102,7 +102,7 @@ async function measureAofLoad(run: Run): Promise<void> {
 }
 
 /** The scene `steady-expiry` of `bench:latency`. */
-async function measureExpiry(run: Run): Promise<void> {
+async function measureExpiry(run: ExperimentRun): Promise<void> {
   const keys = scaled(EXPIRY_KEYS, run.scale);
   const scenario = `steady expiry among ${count(keys)} keys`;
   await using stack = new AsyncDisposableStack();

@@ -40,7 +40,8 @@ export async function measureLoads(run: Run, loads: readonly Load[]): Promise<vo
 }
 
 async function settleAfter(load: Load, servers: readonly Server[]): Promise<void> {
-  if (load.newKeys !== undefined) await Bun.sleep(CHECKPOINT_AFTER_MS);
+  const mayCheckpoint = load.newKeys !== undefined && servers.some(({ saves }) => saves);
+  if (mayCheckpoint) await Bun.sleep(CHECKPOINT_AFTER_MS);
   await settle(servers);
 }
 

@@ -32,6 +32,10 @@ export function argumentsOf(configuration: Configuration, scale: number): string
   }[configuration];
 }
 
+export function saves(configuration: Configuration): boolean {
+  return !configuration.endsWith("no-save");
+}
+
 export function scaled(amount: number, percent: number): number {
   return Math.ceil((amount * percent) / 100);
 }
@@ -46,6 +50,7 @@ export interface Load {
   readonly hasReader?: boolean;
 }
 
+const PLAIN = ["default", "no-save"] as const;
 const ONE = { workload: "writes", connections: 1, keys: KEYS } as const;
 const MANY = { workload: "writes", connections: 50, keys: KEYS } as const;
 const CACHED = { workload: "ttl-writes", connections: 50 } as const;
@@ -60,11 +65,31 @@ export const LOADS = {
     hasReader: true,
   },
   writes: { title: "SET", configurations: STORES, point: MANY },
-  reads: { title: "GET", configurations: ["default"], point: { ...MANY, workload: "reads" } },
+  reads: { title: "GET", configurations: PLAIN, point: { ...MANY, workload: "reads" } },
   pipelines: {
     title: "pipelines of 16 SET",
     configurations: STORES,
     point: { ...MANY, pipeline: 16 },
+  },
+  "read-pipelines": {
+    title: "pipelines of 16 GET",
+    configurations: PLAIN,
+    point: { ...MANY, workload: "pipelined-reads" },
+  },
+  "hash-pipelines": {
+    title: "pipelines of 16 HSET",
+    configurations: PLAIN,
+    point: { ...MANY, workload: "hset-fields", pipeline: 16 },
+  },
+  "4kb-overwrites": {
+    title: "overwriting 4 KB",
+    configurations: PLAIN,
+    point: { ...MANY, prefix: "medium", valueBytes: 4_096 },
+  },
+  "100kb-overwrites": {
+    title: "overwriting 100 KB",
+    configurations: PLAIN,
+    point: { ...MANY, prefix: "large", valueBytes: 102_400, keys: 200 },
   },
   "4kb": {
     title: "new values of 4 KB",
@@ -106,12 +131,7 @@ const SCENARIOS: Record<Scenario, Pick<Load, "configurations">> = { ...LOADS, ..
 const SCENARIO_NAMES = Object.keys(SCENARIOS) as Scenario[];
 
 export const SAME_ARGUMENTS_OPTIONS = {
-  configurations: names(
-    "--configurations <list>",
-    "for same-arguments",
-    [...STORES, ...CACHES],
-    [...STORES, "cache"],
-  ),
+  configurations: names("--configurations <list>", "for same-arguments", [...STORES, ...CACHES]),
   disks: names("--disks <list>", "for same-arguments", DISKS),
   scenarios: names(
     "--scenarios <list>",
@@ -133,7 +153,7 @@ interface Selection {
 export function planSetups({ configurations, disks, scenarios }: Selection) {
   return configurations
     .flatMap((configuration) => disks.map((disk): Setup => ({ configuration, disk })))
-    .filter(({ configuration, disk }) => disk === "fast" || !configuration.endsWith("no-save"))
+    .filter(({ configuration, disk }) => disk === "fast" || saves(configuration))
     .map((setup) => {
       const chosen = SCENARIO_NAMES.filter(
         (name) =>

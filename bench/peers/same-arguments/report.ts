@@ -69,7 +69,11 @@ export function reportRounds(rounds: readonly Round[]) {
       tableOf(MEASURES[measure].title, rowsOf(measure), systems),
     ),
     csv: { "same-arguments": toRows(figures), "same-arguments-rounds": toRows(records) },
-    plots: [plotRates(rowsOf("perSecond"), systems), plotPeaks(rowsOf("peakMib"), systems)],
+    plots: [
+      plotRatios("perSecond", rowsOf("perSecond"), systems),
+      plotRatios("cpuMicros", rowsOf("cpuMicros"), systems),
+      plotPeaks(rowsOf("peakMib"), systems),
+    ],
   };
 }
 
@@ -145,16 +149,28 @@ function byScenario(rows: readonly Row[]): Row[] {
   return [...Map.groupBy(rows, ({ at }) => at.scenario).values()].flat();
 }
 
-function plotRates(all: readonly Row[], systems: readonly string[]): Plot | undefined {
+const RATIO_PLOTS = {
+  perSecond: { name: "same-arguments", title: "Throughput relative to Redis" },
+  cpuMicros: { name: "same-arguments-cpu", title: "Requests per CPU second, relative to Redis" },
+};
+
+function plotRatios(
+  measure: keyof typeof RATIO_PLOTS,
+  all: readonly Row[],
+  systems: readonly string[],
+): Plot | undefined {
   const rows = byScenario(all);
   const panels = systems
     .filter((system) => system !== REDIS)
     .map((name) => {
-      const ratios = rows.map(({ ratio }) => ratio(name, REDIS));
+      const ratios = rows.map(({ ratio }) =>
+        measure === "perSecond" ? ratio(name, REDIS) : ratio(REDIS, name),
+      );
       return { name, cells: ratios.map((each) => each && { value: each[0] }) };
     });
   if (rows.length === 0 || panels.length === 0) return undefined;
-  return { ...ratioPlot(rows.map(labelOf), panels, "Totals"), name: "same-arguments" };
+  const { name, title } = RATIO_PLOTS[measure];
+  return { ...ratioPlot(rows.map(labelOf), panels, { statistic: "Totals", title }), name };
 }
 
 /** Shows each scenario in its first setup, because all of them would not fit. */

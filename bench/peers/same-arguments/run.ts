@@ -6,16 +6,19 @@ import type { Program, Server } from "./server.ts";
 /** The run of one configuration on one disk. */
 export interface Run {
   readonly session: Session;
-  /** Redis comes first. */
+  /** The baseline comes first. */
   readonly programs: readonly [Program, ...Program[]];
   readonly rounds: number;
   readonly seconds: number;
   readonly warmUpOperations: number;
   /** The size of the data, in percent. */
   readonly scale: number;
-  readonly expiryRate: number;
   start(program: Program, files?: string): Promise<Server>;
   record(at: { scenario: string; system: string; round: number }, values: Values): void;
+}
+
+export interface ExperimentRun extends Run {
+  readonly expiryRate: number;
 }
 
 export async function startAll(run: Run, stack: AsyncDisposableStack): Promise<Server[]> {

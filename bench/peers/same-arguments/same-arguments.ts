@@ -12,7 +12,7 @@ import { EXPERIMENTS } from "./experiments.ts";
 import { measureLoads } from "./loads.ts";
 import { argumentsOf, planSetups, type Setup, scaled } from "./plan.ts";
 import { type Round, reportRounds } from "./report.ts";
-import type { Run } from "./run.ts";
+import type { ExperimentRun, Run } from "./run.ts";
 import { KVNODE, OTHER, REDIS, startServer } from "./server.ts";
 
 /** Throws BenchError if this part can't run with these options. */
@@ -40,7 +40,7 @@ export async function compareSameArguments(session: Session, options: PeersOptio
   );
   if (plan.some(({ setup }) => setup.disk === "slow")) await checkSlowDisk(session, programs);
   const measured: Round[] = [];
-  const attempt = async (setup: Setup, measure: (run: Run) => Promise<void>) => {
+  const attempt = async (setup: Setup, measure: (run: ExperimentRun) => Promise<void>) => {
     const name = `${setup.configuration}, ${setup.disk} disk`;
     const args = argumentsOf(setup.configuration, scale);
     try {

@@ -10,7 +10,7 @@ import type { Session } from "../../runner/session.ts";
 import { type Deployment, fromProcesses, localTarget } from "../../systems/deployment.ts";
 import { ask } from "../../systems/redis.ts";
 import { createSlowDisk, type SlowDisk } from "../../systems/slow-disk.ts";
-import { type Setup, SYNC_DELAY_MS } from "./plan.ts";
+import { type Setup, SYNC_DELAY_MS, saves } from "./plan.ts";
 
 export const REDIS = "Redis";
 export const KVNODE = "kvnode";
@@ -33,6 +33,7 @@ export interface Server extends Deployment {
   readonly processId: number;
   readonly directory: string;
   readonly slowDisk: SlowDisk | undefined;
+  readonly saves: boolean;
 }
 
 export interface ServerOptions extends Setup {
@@ -76,6 +77,7 @@ export async function startServer(
     processId: processes.idOf(system),
     directory,
     slowDisk,
+    saves: saves(configuration),
     description: system,
     onBun: system !== REDIS,
     connect: async ({ valueBytes }) => ({
