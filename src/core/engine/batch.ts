@@ -199,6 +199,7 @@ export class Batch implements Waiter, KeyFilter, OpenBatch {
    * Evaluates a request for whose reads `passes` is true. Throws if writes are being refused.
    * Returns false if the request turned out to need other keys, for which it must wait. The
    * evaluation has no effect in that case, nor if the request must wait for memory or disk space.
+   * An immediate request returns false instead of that wait, and instead of any refusal.
    */
   add(request: Request): boolean {
     const view = this.#newView(request.isSilent ? undefined : this.#parts.events.begin());
@@ -211,6 +212,7 @@ export class Batch implements Waiter, KeyFilter, OpenBatch {
       request.evaluate(view, this.#leader);
       view.work.checkFrame(view.writes.items);
     } catch (thrown) {
+      if (request.isImmediate && thrown instanceof KvError) return false;
       if (!(thrown instanceof KvError) || thrown.status >= 500) throw thrown;
       error = thrown;
     }
@@ -236,6 +238,8 @@ export class Batch implements Waiter, KeyFilter, OpenBatch {
     try {
       this.#joinOrRefuse(request, view, error);
     } catch (thrown) {
+      const isDenied = thrown instanceof AwaitsRoom || thrown instanceof KvError;
+      if (request.isImmediate && isDenied) return false;
       if (!(thrown instanceof AwaitsRoom)) throw thrown;
       this.#parts.roomWaits.add(request, thrown);
     }

@@ -130,6 +130,16 @@ class LeaderEngine implements Engine {
     return request.answer;
   }
 
+  executeAtOnce(transaction: Transaction, timing: Timing): Promise<TransactionAnswer> | undefined {
+    const request = new TransactionRequest(transaction, this.#leader, undefined, timing);
+    request.makeImmediate();
+    try {
+      return this.#runIfReady(request) ? request.answer : undefined;
+    } catch (error) {
+      return Promise.reject(error);
+    }
+  }
+
   block(wait: Wait): Waiting {
     return this.#parts.waiters.start(wait);
   }
@@ -202,15 +212,18 @@ class LeaderEngine implements Engine {
     for (const { request } of this.#queues.clear()) request.reject(error());
   }
 
-  #submit(request: Request): void {
+  #runIfReady(request: Request): boolean {
     const batch = new Batch(this.#parts);
     let isFirst = this.#queues.empty || !request.keys().some(this.#isQueued);
     if (INJECTED_BUG === "blind-overtakes") isFirst ||= request.readsOnly({ passes: () => false });
-    if (isFirst && this.#isReady(request, batch) && batch.add(request)) {
-      this.#serving.serve(batch);
-      batch.propose();
-      return;
-    }
+    if (!isFirst || !this.#isReady(request, batch) || !batch.add(request)) return false;
+    this.#serving.serve(batch);
+    batch.propose();
+    return true;
+  }
+
+  #submit(request: Request): void {
+    if (this.#runIfReady(request)) return;
     // If writes are being refused, as without a quorum, fail now. Queuing would only delay the
     // error.
     const refused = this.#leader.refusal;

@@ -50,6 +50,8 @@ export interface Request {
    * Whether the request can wait for memory or disk space and run again. A blocked command can't.
    */
   readonly mayAwaitRoom?: boolean;
+  /** Whether the request is discarded unanswered if it would be refused, or would wait for room. */
+  readonly isImmediate?: boolean;
   /** Whether the request only sets or deletes one text value, and so needs no stored clock. */
   isPlain(): boolean;
   /** Runs the request against the view. Throws a refusal if the request must not be applied. */

@@ -43,8 +43,24 @@ function allPass(keys: readonly string[], test: KeyFilter): boolean {
   return keys.every((key) => test.passes(key));
 }
 
+function isExpensive({ operations, silent }: Transaction): boolean {
+  // A `silent` transaction is background work, such as one step of a prefix delete. The scheduler
+  // must not treat it as a client's expensive request.
+  if (silent) return false;
+  // Do not count a leading condition: a conditional write, such as taking a lock, is as cheap as
+  // an unconditional one.
+  const first = operations[0]?.do;
+  const count = operations.length - Number(first === "test" || first === "compare");
+  return count > 1 || operations.at(-1)?.do === "call";
+}
+
 export class TransactionRequest implements Request {
   readonly timing: Timing | undefined;
+  readonly versioned: boolean;
+  readonly isSilent: boolean;
+  readonly isInDoubt: boolean;
+  expensive: readonly Operation[] | undefined;
+  isImmediate = false;
   readonly #transaction: Transaction;
   readonly #leader: Proposer;
   readonly #recovery: Recovery<TransactionAnswer> | undefined;
@@ -71,6 +87,10 @@ export class TransactionRequest implements Request {
     timing?: Timing,
   ) {
     this.timing = timing;
+    this.versioned = transaction.unversioned !== true;
+    this.isSilent = transaction.silent === true;
+    this.isInDoubt = transaction.attempt?.doubtMs !== undefined;
+    this.expensive = isExpensive(transaction) ? transaction.operations : undefined;
     this.#transaction = transaction;
     this.#leader = leader;
     this.#recovery = recovery;
@@ -90,16 +110,10 @@ export class TransactionRequest implements Request {
     return once === undefined ? keys : [...keys, ...recordKeysOf(once)];
   }
 
-  get expensive(): readonly Operation[] | undefined {
-    const { operations, silent } = this.#transaction;
-    // A `silent` transaction is background work, such as one step of a prefix delete. The scheduler
-    // must not treat it as a client's expensive request.
-    if (silent) return undefined;
-    // Do not count a leading condition: a conditional write, such as taking a lock, is as cheap as
-    // an unconditional one.
-    const first = operations[0]?.do;
-    const count = operations.length - Number(first === "test" || first === "compare");
-    return count > 1 || operations.at(-1)?.do === "call" ? operations : undefined;
+  /** For the writes of several clients, each of which the scheduler has admitted already. */
+  makeImmediate(): void {
+    this.isImmediate = true;
+    this.expensive = undefined;
   }
 
   readsAlso(keys: Iterable<string>): void {
@@ -141,10 +155,6 @@ export class TransactionRequest implements Request {
     if (conditions.length > 0 || once !== undefined) return false;
     if (!this.versioned || operations.length === 1) return true;
     return new Set(this.keys()).size === operations.length;
-  }
-
-  get versioned(): boolean {
-    return this.#transaction.unversioned !== true;
   }
 
   isPlain(): boolean {
@@ -207,14 +217,6 @@ export class TransactionRequest implements Request {
     const { operations, once } = this.#transaction;
     const isScript = (it: Operation) => it.do === "call" && it.script !== undefined;
     return once === undefined && operations.every((it) => !mayWrite(it) || isScript(it));
-  }
-
-  get isSilent(): boolean {
-    return this.#transaction.silent === true;
-  }
-
-  get isInDoubt(): boolean {
-    return this.#transaction.attempt?.doubtMs !== undefined;
   }
 
   #toRecord(view: View) {

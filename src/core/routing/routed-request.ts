@@ -109,32 +109,42 @@ export class RoutedRequest<Request, Answer> implements Recovery<Answer>, CallSen
       this.#attempt(this.#sentAtMs);
       return this.#outcome.promise;
     }
-    try {
-      const answer = this.#call.here(leader, this.#request, timing, this);
-      return this.#call.recovers ? answer : answer.catch(this.recover.bind(this));
-    } catch (error) {
-      return this.recover(error);
-    }
+    return this.#serveFirst(leader);
   }
 
   /**
-   * Starts a write but holds it back, so that it can be forwarded together with other clients'
-   * writes. Returns undefined if an outage affects the write, which must then be routed alone.
+   * Starts a write but holds it back, so that it can share a transaction with other clients' writes.
+   * Returns undefined if an outage affects the write, which must then be routed alone. `leader` is
+   * this node's, if the write goes there.
    */
-  hold(timing: Timing | undefined): Promise<Answer> | undefined {
+  hold(timing: Timing | undefined, leader: GroupLeader | undefined): Promise<Answer> | undefined {
     this.#useTiming(timing);
-    if (this.#mayBeAbandoned(undefined, this.#sentAtMs)) return undefined;
-    timing?.start("leader", this.#sentAtMs);
+    if (this.#mayBeAbandoned(leader, this.#sentAtMs)) return undefined;
+    if (leader === undefined) timing?.start("leader", this.#sentAtMs);
     this.#outcome = Promise.withResolvers();
     return this.#outcome.promise;
   }
 
   /**
    * Ends the wait of a write that `hold` has held back. The caller resolves or rejects the result.
+   * `shared` has the waits of its transaction, if that ran at this node's leader.
    */
-  release(): PromiseWithResolvers<Answer> {
-    this.#timing?.stop(this.#router.parts.clock.nowMs());
+  release(shared?: Timing): PromiseWithResolvers<Answer> {
+    if (shared === undefined) this.#timing?.stop(this.#router.parts.clock.nowMs());
+    else this.#timing?.copy(shared);
     return this.#outcome as PromiseWithResolvers<Answer>;
+  }
+
+  /** Serves a held-back write by itself, at the leader for which it was held. */
+  serveAlone(leader: GroupLeader): void {
+    const { resolve, reject } = this.#outcome as PromiseWithResolvers<Answer>;
+    this.#serveFirst(leader).then(resolve, reject);
+  }
+
+  /** Handles the failure of a shared transaction at this node's leader like that of an own attempt. */
+  failTogether(error: unknown, shared: Timing): void {
+    this.release(shared);
+    this.#failed(error);
   }
 
   /**
@@ -162,6 +172,16 @@ export class RoutedRequest<Request, Answer> implements Recovery<Answer>, CallSen
 
   isUnwanted(nowMs: number): boolean {
     return this.#timing?.isUnwanted(nowMs) === true;
+  }
+
+  /** The fast path: a first attempt at this node's leader, which needs no timer and no slot. */
+  #serveFirst(leader: GroupLeader): Promise<Answer> {
+    try {
+      const answer = this.#call.here(leader, this.#request, this.#timing, this);
+      return this.#call.recovers ? answer : answer.catch(this.recover.bind(this));
+    } catch (error) {
+      return this.recover(error);
+    }
   }
 
   #useTiming(timing: Timing | undefined): void {

@@ -130,6 +130,7 @@ export class Service {
 
   block(wait: Wait): Waiting {
     const partition = wait.holders?.partition ?? this.#partitionOfAll(transactionOf(wait.call));
+    this.#shared?.runHeld();
     if (this.#waits !== undefined) return this.#waits.start(partition, wait);
     const leader = this.#node.groups.get(partition)?.leader;
     if (leader === undefined) throw this.#topology.notLeader(partition);
@@ -263,6 +264,7 @@ export class Service {
     timing?: Timing,
   ): Promise<A> {
     const router = this.#router;
+    this.#shared?.runHeld();
     if (router) return new RoutedRequest(router, partition, call, request).start(timing);
     const leader = this.#node.groups.get(partition)?.leader;
     if (leader === undefined) throw this.#topology.notLeader(partition);
@@ -284,10 +286,12 @@ export class Service {
     if (only !== undefined && only.do !== "call" && transaction.conditions.length === 0) {
       return this.#topology.partitionToWrite(only.key);
     }
-    const [first = "", ...others] = keysIn(transaction);
+    const keys = keysIn(transaction);
+    const first = keys[0] ?? "";
     const partition = this.#topology.partitionToWrite(first);
-    if (first === "" && others.length === 0) return transaction.partition ?? partition;
-    for (const key of others) {
+    if (first === "" && keys.length <= 1) return transaction.partition ?? partition;
+    if (this.#node.settings.role !== "worker") return partition;
+    for (const key of keys.slice(1)) {
       if (this.#topology.partitionOf(key) !== partition) throw manyPartitions(first, key);
     }
     return partition;

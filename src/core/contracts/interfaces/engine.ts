@@ -33,6 +33,11 @@ export interface Engine {
     recovery?: Recovery<TransactionAnswer>,
   ): Promise<TransactionAnswer>;
   /**
+   * Like `execute`, for the small writes of several clients. Returns undefined, and has no effect,
+   * if the transaction would have to wait before it runs, or would be refused.
+   */
+  executeAtOnce(transaction: Transaction, timing: Timing): Promise<TransactionAnswer> | undefined;
+  /**
    * Runs a blocking command such as BLPOP. The command fails like `execute`, and does not make the
    * engine `busy` while it is blocked.
    */

@@ -324,7 +324,8 @@ export type Writes = Pick<KvService, "execute">;
 
 /** Records the duration and outcome of writes for the metrics. All listeners share one meter. */
 export interface WriteMeter {
-  writeAcknowledged(elapsedMs: number, acks: number): void;
+  /** Records a write, or a number of writes that were acknowledged together. */
+  writeAcknowledged(elapsedMs: number, acks: number, writes?: number): void;
   /** Records a failed write. The error determines the outcome. */
   writeFailed(elapsedMs: number, error: unknown): void;
 }

@@ -25,14 +25,14 @@ export class DurationHistogram {
     return this.#sumSeconds;
   }
 
-  count(seconds: number): void {
+  count(seconds: number, times = 1): void {
     let bucket = 0;
     for (const bound of this.#options.bucketsSeconds) {
       if (seconds <= bound) break;
       bucket++;
     }
-    this.#counts[bucket] = (this.#counts[bucket] ?? 0) + 1;
-    this.#sumSeconds += seconds;
+    this.#counts[bucket] = (this.#counts[bucket] ?? 0) + times;
+    this.#sumSeconds += times * seconds;
   }
 
   /** Renders the histogram in the Prometheus text format. */

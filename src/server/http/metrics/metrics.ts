@@ -79,10 +79,10 @@ export class Metrics implements WriteMeter {
     else this.lookups.hits += 1;
   }
 
-  writeAcknowledged(elapsedMs: number, acks: number): void {
-    this.outcomes.acknowledged += 1;
-    this.acknowledgements += acks;
-    this.#latency.count(elapsedMs / 1000);
+  writeAcknowledged(elapsedMs: number, acks: number, writes = 1): void {
+    this.outcomes.acknowledged += writes;
+    this.acknowledgements += writes * acks;
+    this.#latency.count(elapsedMs / 1000, writes);
   }
 
   writeFailed(elapsedMs: number, error: unknown): void {

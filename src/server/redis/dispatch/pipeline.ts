@@ -3,7 +3,7 @@
  * one round of replication.
  */
 
-import { UNSTOPPABLE } from "#base/scheduling/time-slice.ts";
+import { type TimeSlice, UNSTOPPABLE } from "#base/scheduling/time-slice.ts";
 import type { Operation } from "#core/contracts/requests/operations.ts";
 import {
   isTouchesTooMuch,
@@ -18,6 +18,7 @@ import { errorReply, exceedsLimit } from "../resp/errors.ts";
 import type { Args, Parser } from "../resp/parser.ts";
 import { joined, type Reply } from "../resp/reply.ts";
 import type { Client } from "../session/client.ts";
+import { errorCodeOf } from "../session/counts.ts";
 import type { Found } from "../session/keyspace.ts";
 import { report } from "../session/monitor.ts";
 import { track } from "./tracked.ts";
@@ -32,6 +33,8 @@ const BYTES_MAX = 256 * 1024;
  * clear.
  */
 const SCRIPTS_MAX = 40;
+/** A part with one operation builds its reply quickly, so the clock is read once for this many. */
+const QUICK_PARTS_MAX = 64;
 /** A pipeline that exceeds a limit is divided into this many smaller pipelines. */
 const DIVISOR = 4;
 
@@ -40,6 +43,8 @@ const DIVISOR = 4;
  * parts that a new pipeline starting with that command may have.
  */
 const partsMaxFrom = new WeakMap<Args, number>();
+
+type ReplyOf = (part: Part, at: number) => Reply | Promise<Reply>;
 
 export class Pipeline implements Part {
   readonly operations: Operation[] = [];
@@ -126,9 +131,14 @@ export class Pipeline implements Part {
     return savesRounds;
   }
 
-  reply(results: readonly Found[]): Promise<Reply> {
-    const shares = sharesOf(this.#parts, results);
-    return this.#replyInOrder((part, at) => part.reply(shares[at] ?? [], this.#client));
+  reply(results: readonly Found[]): Reply | Promise<Reply> {
+    let end = 0;
+    return this.#replyInOrder((part) => {
+      const start = end;
+      end += part.operations.length;
+      const share = end === start + 1 ? [results[start] as Found] : results.slice(start, end);
+      return part.reply(share, this.#client);
+    });
   }
 
   replyToError(error: unknown): Reply | Promise<Reply> {
@@ -149,10 +159,19 @@ export class Pipeline implements Part {
   report(totalMs: number): void {
     const client = this.#client;
     const ms = totalMs / this.#commands.length;
-    for (const args of this.failure === undefined ? this.#commands : this.#withoutUnrun()) {
+    const commands = this.failure === undefined ? this.#commands : this.#withoutUnrun();
+    const { counts, monitors } = client.server;
+    for (let at = 0, end = 1; at < commands.length; at = end++) {
+      const args = commands[at] as Args;
       // CLIENT LIST shows the last command of the pipeline.
       client.command = commandOf(args);
       report(client.command, args, client, ms);
+      // Count a run of one command at once. A name says too little if it may have subcommands.
+      if (monitors.size > 0 || client.command.typed.includes(" ")) continue;
+      while (end < commands.length && (commands[end] as Args)[0] === args[0]) end++;
+      const repeats = end - at - 1;
+      counts.addCalls(client.command.typed, repeats, repeats * ms);
+      client.commands += repeats;
     }
   }
 
@@ -183,7 +202,7 @@ export class Pipeline implements Part {
    * still runs. A node whose disk has failed still answers reads: it throws UnstoredWrite with
    * their results, and the reads reply with those results.
    */
-  #fail(error: unknown): Promise<Reply> {
+  #fail(error: unknown): Reply | Promise<Reply> {
     const failure = errorReply(error);
     this.failure = failure;
     const shares = error instanceof UnstoredWrite ? sharesOf(this.#parts, error.results) : [];
@@ -198,21 +217,35 @@ export class Pipeline implements Part {
    * Builds the replies in time slices and awaits each, because a PUBLISH may have many subscribers,
    * and may have to wait for a slow node.
    */
-  async #replyInOrder(replyOf: (part: Part, at: number) => Reply | Promise<Reply>): Promise<Reply> {
-    const slice = this.#client.slice(UNSTOPPABLE);
-    const replies = this.#replies;
-    for (const [at, part] of this.#parts.entries()) {
+  #replyInOrder(replyOf: ReplyOf, slice = this.#client.slice(UNSTOPPABLE)): Reply | Promise<Reply> {
+    for (let at = this.#replies.length; at < this.#parts.length; at++) {
+      const part = this.#parts[at] as Part;
+      let reply: Reply | Promise<Reply>;
       try {
-        const reply = replyOf(part, at);
-        replies.push(reply instanceof Promise ? await reply : reply);
+        reply = replyOf(part, at);
       } catch (error) {
-        replies.push(errorReply(error));
+        reply = errorReply(error);
       }
-      const { typed } = commandOf(this.#commands[this.#starts[at] as number] as Args);
-      this.#client.server.counts.addReply(replies[at] as Reply, typed);
-      if (slice.over) await slice.next();
+      const isQuick = part.operations.length === 1 && (at + 1) % QUICK_PARTS_MAX > 0;
+      if (reply instanceof Promise || (!isQuick && slice.over)) {
+        return this.#replyLater(reply, replyOf, slice);
+      }
+      this.#addReply(reply);
     }
-    return joined(replies);
+    return joined(this.#replies);
+  }
+
+  async #replyLater(reply: Reply | Promise<Reply>, replyOf: ReplyOf, slice: TimeSlice) {
+    this.#addReply(await Promise.resolve(reply).catch(errorReply));
+    if (slice.over) await slice.next();
+    return this.#replyInOrder(replyOf, slice);
+  }
+
+  #addReply(reply: Reply): void {
+    const at = this.#replies.push(reply) - 1;
+    if (errorCodeOf(reply) === undefined) return;
+    const { typed } = commandOf(this.#commands[this.#starts[at] as number] as Args);
+    this.#client.server.counts.addReply(reply, typed);
   }
 
   #putBack(kept: number): void {

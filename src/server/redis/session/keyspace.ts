@@ -73,6 +73,14 @@ interface Owner extends Modes {
   writeRefused(): void;
 }
 
+interface Attempt {
+  readonly transaction: Transaction;
+  readonly timing: Timing | undefined;
+  readonly service: KeyService;
+  /** Whether the connection could have reserved more memory when the attempt began. */
+  readonly mayGrow: boolean;
+}
+
 const NO_CONDITIONS: readonly Condition[] = [];
 
 export class Keyspace {
@@ -169,14 +177,18 @@ export class Keyspace {
       this.run(operations).then(waiter.resolve, waiter.reject);
       return;
     }
-    this.#execute(transactionOf(operations), this.timing).then(
-      (answer) => waiter.resolve(this.#changed(answer, beganAtMs, mergedWrites).results),
-      (error) => {
+    const { timing, service } = this;
+    const { mayGrow } = this.#room;
+    const transaction = transactionOf(operations);
+    const resolve = (answer: TransactionAnswer) =>
+      waiter.resolve(this.#changed(answer, beganAtMs, mergedWrites).results);
+    this.#send(transaction, timing, service).then(resolve, (first) =>
+      this.#retry(first, { transaction, timing, service, mayGrow }).then(resolve, (error) => {
         // If the pipeline's commands will be retried separately, count no writes now. They are
         // counted when they run again.
         const writes = mergedWrites !== undefined && mayPassAlone(error) ? 0 : mergedWrites;
         waiter.reject(this.#failed(error, beganAtMs, writes));
-      },
+      }),
     );
   }
 
@@ -297,51 +309,63 @@ export class Keyspace {
     }
   }
 
-  /**
-   * Runs a transaction, limited to the connection's memory for replies (`bytesMax`). Repeats the
-   * transaction if it needs more memory, or if the leader lacks something for its script.
-   */
   #execute(
-    transaction: Transaction & { bytesMax?: number | undefined; client?: number | undefined },
+    transaction: Transaction,
     timing: Timing | undefined,
     service = this.service,
   ): Promise<TransactionAnswer> {
+    const { mayGrow } = this.#room;
+    return this.#send(transaction, timing, service).catch((error) =>
+      this.#retry(error, { transaction, timing, service, mayGrow }),
+    );
+  }
+
+  /** Runs a transaction once, limited to the connection's memory for replies (`bytesMax`). */
+  #send(
+    transaction: Transaction & { bytesMax?: number | undefined; client?: number | undefined },
+    timing: Timing | undefined,
+    service: KeyService,
+  ): Promise<TransactionAnswer> {
     const { operations } = transaction;
-    const room = this.#room;
-    const { mayGrow } = room;
     // Raise the limit by the bytes to be written. They are already in memory, and are not part of
     // the reply.
-    const bytesMax = room.bytesMax + writtenBytesOf(operations);
+    const bytesMax = this.#room.bytesMax + writtenBytesOf(operations);
     transaction.bytesMax = Math.min(TOUCHED_BYTES_MAX, bytesMax);
-    // Set the client's ID, so that this write is not forwarded together with other clients' writes.
+    // Set the client's ID, so that this write shares no transaction with other clients' writes.
     if (!ALLOWS.sharedWrite(this.#owner)) transaction.client = this.#owner.id;
     if (INJECTED_BUG === "own-wall-clock") judgeTimesHere(operations, this.#parts.clock);
-    const retry = async (error: unknown) => {
-      if (mayGrow && isTouchesTooMuch(error)) {
-        await room.grow();
-        return this.#execute(transaction, timing, service);
-      }
-      if (!runsScript(operations)) throw error;
-      // Charge the client for a script that exceeded its budget. The script may have run in a later
-      // turn or at another node, where its time was charged to no connection.
-      if (error instanceof KvError && error.code === "too_large") {
-        this.#owner.account.add(this.#parts.scripts.parts.scriptTimeoutMs, performance.now());
-      }
-      const send = () => this.#execute(amended(transaction, error), timing, service);
-      const isSmall = writtenBytesOf(operations) <= SMALL_SCRIPT_BYTES;
-      return timing !== undefined && isSmall ? timing.withSameDeadline(send) : send();
-    };
     try {
-      return service.execute(transaction, timing).catch(retry);
+      return service.execute(transaction, timing);
     } catch (error) {
-      return retry(error);
+      return Promise.reject(error);
     }
+  }
+
+  /**
+   * Repeats a failed transaction if it needs more memory, or if the leader lacks something for its
+   * script. Otherwise rejects with its error.
+   */
+  async #retry(error: unknown, { transaction, timing, service, mayGrow }: Attempt) {
+    const { operations } = transaction;
+    if (mayGrow && isTouchesTooMuch(error)) {
+      await this.#room.grow();
+      return this.#execute(transaction, timing, service);
+    }
+    if (!runsScript(operations)) throw error;
+    // Charge the client for a script that exceeded its budget. The script may have run in a later
+    // turn or at another node, where its time was charged to no connection.
+    if (error instanceof KvError && error.code === "too_large") {
+      this.#owner.account.add(this.#parts.scripts.parts.scriptTimeoutMs, performance.now());
+    }
+    const send = () => this.#execute(amended(transaction, error), timing, service);
+    const isSmall = writtenBytesOf(operations) <= SMALL_SCRIPT_BYTES;
+    return timing !== undefined && isSmall ? timing.withSameDeadline(send) : send();
   }
 
   #changed(answer: TransactionAnswer, beganAtMs: number, writes = 1): TransactionAnswer {
     const ms = performance.now() - beganAtMs;
     const { acks, followsGap, replayed } = answer;
-    for (let left = writes; left > 0; left--) this.#parts.meter.writeAcknowledged(ms, acks);
+    this.#parts.meter.writeAcknowledged(ms, acks, writes);
     return this.served(answer, followsGap || replayed ? 0 : acks);
   }
 

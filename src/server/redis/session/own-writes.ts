@@ -97,6 +97,8 @@ export class OwnWrites {
   }
 
   #at(partition: number): Written {
-    return this.byPartition.getOrInsertComputed(partition, () => new Written());
+    return (
+      this.byPartition.get(partition) ?? this.byPartition.getOrInsert(partition, new Written())
+    );
   }
 }

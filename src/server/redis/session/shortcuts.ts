@@ -53,7 +53,7 @@ export const ALLOWS = {
   mergedMulti: (modes: Modes): boolean => modes.watched.size === 0 && ALLOWS.mergedMessage(modes),
 
   /**
-   * Whether a write may be forwarded with those of other clients. The leader then can't tell whose
+   * Whether a write may share a transaction with other clients. The leader then can't tell whose
    * write it is, which CLIENT TRACKING needs for NOLOOP and for tracked reads.
    */
   sharedWrite: ({ tracker }: Modes) => !(tracker?.mode.noloop || tracker?.isReading),

@@ -131,7 +131,11 @@ test.each<[string, Partial<Transaction>, object?]>([
   ["is large", { operations: [put("a", "1".repeat(2_048))] }],
   ["has many operations", { operations: [..."abcdefghi"].map((key) => put(key)) }],
   ["returns a value", { operations: [put("a"), { do: "get", key: "a" }] }],
-  ["is at its leader", {}, { groups: new Map([[0, { leader: {} }]]) }],
+  [
+    "reads a key at its leader",
+    { operations: [{ do: "add", key: "a", by: 1 }] },
+    { groups: new Map([[0, { leader: {} }]]) },
+  ],
 ])("a write that %s is routed as usual", (_what, change, node = {}) => {
   const { shared } = setUp(node);
   expect(shared.add(0, { ...writeOf(put("a")), ...change }, undefined)).toBeUndefined();

@@ -126,7 +126,9 @@ export function replyOrError(plan: Plan, share: readonly Found[], client: Client
 }
 
 export function argumentBytesOf(args: Args): number {
-  return args.reduce((sum, { length }) => sum + length + ARG_OVERHEAD_BYTES, 0);
+  let bytes = 0;
+  for (const { length } of args) bytes += length + ARG_OVERHEAD_BYTES;
+  return bytes;
 }
 
 /** An array reply above this size is built in time slices, as it takes several milliseconds. */

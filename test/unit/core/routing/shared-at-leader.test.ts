@@ -1,0 +1,101 @@
+/** The writes that a leader's clients send in one turn share a transaction, but not their fate. */
+
+import { expect, test } from "bun:test";
+import type { KvError } from "#base/errors.ts";
+import type { LeaderForward } from "#core/contracts/interfaces/forward-port.ts";
+import { keyOfBytes } from "#core/contracts/requests/keys.ts";
+import type { Operation } from "#core/contracts/requests/operations.ts";
+import type { Origin } from "#core/contracts/requests/origin.ts";
+import { Timing } from "#core/contracts/requests/timing.ts";
+import type { Transaction } from "#core/contracts/requests/transaction.ts";
+import { createForwardingService } from "#core/routing/group/service.ts";
+import { startMemoryCluster } from "../../../support/in-process/memory-cluster.ts";
+
+const ROUND_MS = 50;
+const put = (key: string, value = "1"): Operation => ({ do: "put", key, value });
+const writeOf = (...operations: Operation[]): Transaction => {
+  return { conditions: [], operations, unversioned: true, bytesMax: 100_000 };
+};
+
+async function startGroup() {
+  const delays = { minDelayMs: ROUND_MS, maxDelayMs: ROUND_MS };
+  const group = await startMemoryCluster({ followers: 1, writeQuorum: 1, ...delays });
+  const parts = { forward: {} as LeaderForward, clock: group.clock };
+  const service = createForwardingService(group.leader.node, parts);
+  /** Sends the writes in one turn. A reply has the keys of its results, or else an error's code. */
+  const send = (writes: readonly Transaction[], origins: readonly Origin[] = []) => {
+    const replies = writes.map(async (write, at) => {
+      const timing = new Timing(origins[at]);
+      const outcome = await service.execute(write, timing).then(
+        ({ results, version }) => ({ reply: results.map(({ key }) => key).join("+"), version }),
+        ({ code }: KvError) => ({ reply: code, version: null }),
+      );
+      const waits = [timing.queueMs, timing.followersMs].map(Math.round);
+      return { reply: outcome.reply, sequence: outcome.version?.sequence, waits };
+    });
+    return group.outcome(Promise.all(replies));
+  };
+  const valueAt = (key: string) => group.leader.service.readLocal(key)?.value;
+  return { group, service, send, valueAt };
+}
+
+test("the writes of one turn share a version, and each client gets its results and waits", async () => {
+  const { send, valueAt } = await startGroup();
+  const replies = await send([writeOf(put("a")), writeOf(put("b"), put("c", "3"))]);
+  const common = { sequence: replies[0]?.sequence, waits: [0, ROUND_MS] };
+  expect(replies).toEqual([
+    { reply: "a", ...common },
+    { reply: "b+c", ...common },
+  ]);
+  expect(["a", "b", "c"].map(valueAt)).toEqual(["1", "1", "3"]);
+});
+
+test("a transaction has at most 40 operations", async () => {
+  const { send } = await startGroup();
+  const replies = await send(Array.from({ length: 45 }, (_, at) => writeOf(put(`k${at}`))));
+  const shares = Map.groupBy(replies, ({ sequence }) => sequence).values();
+  expect([...shares].map(({ length }) => length)).toEqual([40, 5]);
+});
+
+test("a write that is refused neither fails nor delays the others", async () => {
+  const { send } = await startGroup();
+  const tooLong = keyOfBytes("k".repeat(2 ** 17));
+  expect(await send([put("a"), put(tooLong), put("b")].map((it) => writeOf(it)))).toMatchObject([
+    { reply: "a", waits: [0, ROUND_MS] },
+    { reply: "too_large" },
+    { reply: "b", waits: [0, ROUND_MS] },
+  ]);
+});
+
+test("a write to a contended key does not delay the others", async () => {
+  const { send, valueAt } = await startGroup();
+  const add = writeOf({ do: "add", key: "hot", by: 1 });
+  const replies = await send([add, add, writeOf(put("hot", "7")), writeOf(put("other"))]);
+  expect(replies.map(({ waits }) => waits[0])).toEqual([0, ROUND_MS, ROUND_MS, 0]);
+  expect(valueAt("hot")).toBe("7");
+});
+
+test("a held write runs before the requests that arrive after it", async () => {
+  const { send, valueAt } = await startGroup();
+  await send([writeOf(put("a")), writeOf({ do: "delete", key: "a" })]);
+  expect(valueAt("a")).toBeUndefined();
+});
+
+test("an abandoned write is dropped, and the others are not", async () => {
+  const { send, valueAt } = await startGroup();
+  const writes = ["a", "b", "c"].map((key) => writeOf(put(key)));
+  const [first, second, third] = await send(writes, [{ isAbandoned: true } as Origin]);
+  expect(first?.sequence).toBeUndefined();
+  expect(third?.sequence).toBe(second?.sequence as number);
+  expect(["a", "b", "c"].map(valueAt)).toEqual([undefined, "1", "1"]);
+});
+
+test("without a quorum, each write is indeterminate and none is repeated", async () => {
+  const { group, service } = await startGroup();
+  const before = group.leader.proposer?.sequence as number;
+  group.stall(0);
+  const errors = ["a", "b"].map((key) => service.execute(writeOf(put(key))).catch((it) => it));
+  const error = { code: "quorum_timeout", outcome: "indeterminate" };
+  expect(await group.outcome(Promise.all(errors))).toMatchObject([error, error]);
+  expect(group.leader.proposer?.replica.sequenceOf("b")).toBe(before + 1);
+});
