@@ -129,6 +129,22 @@ test("a full group with eviction accepts every SET EX", async () => {
   expect(memory).toMatchObject({ evictedKeys: 501 - keys, refusedWrites: 0 });
 });
 
+test("a single node that is killed right after evictions has the same keys again", async () => {
+  const node = await nodes.alone({ ...SMALL, EVICTION: "lru", DATA_DIR: directory() });
+  using wire = dial(node);
+  const value = "v".repeat(1_000);
+  for (let round = 0; round < 800; round++) {
+    await wire.pipelined(times(16, (at) => ["SET", `k${round}.${at}`, value]));
+  }
+  const keys = await wire.ask("KEYS *");
+  await node.stop("SIGKILL");
+  expect(Number.parseInt(keys.slice(1), 10)).toBeWithin(10_000, 12_000);
+  const again = nodes.start(node.env);
+  await nodes.ready(again);
+  using next = dial(again);
+  expect(await next.ask("KEYS *")).toBe(keys);
+});
+
 test("every kind of read at a follower keeps a key in the cache", async () => {
   const { leader, follower } = await nodes.pair({
     ...SMALL,

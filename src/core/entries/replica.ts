@@ -15,7 +15,7 @@
 import { invariant } from "#base/invariant.ts";
 import { madeProgress } from "#base/work/progress.ts";
 import { type Survivors, survivorsOf } from "./flush-survivors.ts";
-import type { Entry } from "./formats/entry.ts";
+import type { Entry, Write } from "./formats/entry.ts";
 import type { ImageReader, ImageWriter } from "./formats/image.ts";
 import {
   type ChangeListener,
@@ -204,6 +204,18 @@ export class Replica extends ReplicaReads {
   forget(key: string): void {
     this.data.remove(key);
     this.isDirty = true;
+  }
+
+  /**
+   * Deletes live keys under this sequence number, without tombstones. Whoever has read the replica
+   * only up to an earlier number must start again.
+   */
+  discard(removals: readonly Write[], sequence: number): void {
+    invariant(!this.isBeingRead, "no reader misses the keys that are discarded");
+    for (const { key } of removals) this.forget(key);
+    this.data.changedKeys += removals.length;
+    this.removals.keys.raise(sequence);
+    this.raiseHorizon(sequence);
   }
 
   /**

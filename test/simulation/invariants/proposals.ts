@@ -63,6 +63,12 @@ export class Proposals {
       for (const write of writes) this.#record(write, { epoch: leader.epoch, sequence });
       return sequence;
     };
+    // A single node's evictions may bypass `propose`.
+    const proposeEviction = leader.proposeEviction.bind(leader);
+    leader.proposeEviction = (tombstones) => {
+      if (leader.isSingle) this.#checkRemovals(leader, tombstones);
+      proposeEviction(tombstones);
+    };
   }
 
   /**

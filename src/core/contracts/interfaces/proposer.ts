@@ -115,6 +115,13 @@ export interface Proposer {
    * Returns that sequence number. The caller must have checked `refusal`.
    */
   propose(writes: readonly Write[], waiter: Waiter | undefined): number;
+  /**
+   * Calls `evict` right before the commit of what was just proposed, when a single node needs no
+   * tombstones. Returns false, and does nothing, if it would need them all the same.
+   */
+  deferEviction(evict: () => void): boolean;
+  /** Like `propose`, for deletes of committed keys. In a deferred eviction, they leave no entry. */
+  proposeEviction(tombstones: readonly Write[]): void;
   isCommitted(sequence: number): boolean;
   /** Resolves once enough nodes have confirmed, after this call, that this node is the leader. */
   confirmLeadership(): Promise<void>;

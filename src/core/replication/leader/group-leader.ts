@@ -442,6 +442,7 @@ export class GroupLeader {
 
   /** Sends this turn's messages to the followers and returns the changes to store. */
   takeChange(): Pick<GroupChange, "entries" | "forgotten"> | undefined {
+    this.#proposer.discards.endTurn();
     if (this.#sender.heartbeatWanted) {
       this.lease.sending(this.#sender.lastRound + 1);
       this.#sender.sendHeartbeat();

@@ -181,6 +181,9 @@ export class GroupMemory implements MemoryPressure {
 
   evicted(keys: number): void {
     this.#own.evictedKeys += keys;
+  }
+
+  leftTombstones(keys: number): void {
     this.#evictionsLeft -= keys;
     if (this.#evictionsLeft > 0) return;
     this.#evictionsLeft = EVICTIONS_PER_HEARTBEAT;

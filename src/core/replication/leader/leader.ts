@@ -299,6 +299,19 @@ export class Leader<Waiter> {
     return entries;
   }
 
+  /** Like `accept` for deletes that leave no entry, and so can't be sent to a follower. */
+  acceptDiscard(removals: readonly Write[], nowMs: number): void {
+    assertRule(
+      this.#followers.every(({ removed }) => removed),
+      "only a single node discards keys",
+    );
+    this.#sequence += 1;
+    const sequence = this.#sequence;
+    this.#replica.discard(removals, sequence);
+    const required = this.#quorum.writes;
+    this.#pending.add({ sequence, required, acceptedAtMs: nowMs, bytes: 0, waiter: undefined });
+  }
+
   /**
    * Accepts the entry that starts a quorum change (see quorum-entry.ts). With `force`, accepts the
    * final entry right away, even though an election may then miss writes.

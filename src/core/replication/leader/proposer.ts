@@ -20,6 +20,7 @@ import type { Entry, Write } from "../../entries/formats/entry.ts";
 import { isStable } from "../../entries/group/quorum-entry.ts";
 import type { Replica } from "../../entries/replica.ts";
 import { assertRule } from "../assert-rule.ts";
+import { Discards } from "./discards.ts";
 import { GroupMemory } from "./group-memory.ts";
 import { Handover } from "./handover.ts";
 import { type IndeterminateReason, indeterminate } from "./indeterminate.ts";
@@ -42,6 +43,7 @@ export class LeaderProposer implements Proposer {
   readonly downtime: Downtime;
   readonly reads: Reads;
   readonly memory: GroupMemory;
+  readonly discards: Discards;
   readonly engine: Engine;
   readonly quorumChange: QuorumChange;
   readonly handover: Handover;
@@ -71,6 +73,7 @@ export class LeaderProposer implements Proposer {
       areCrossing: () => parts.links.peers.some((peer) => peer.isDataCrossing),
     });
     this.memory = new GroupMemory(parts);
+    this.discards = new Discards(parts, this);
     this.engine = parts.createEngine(this);
     this.memory.start(this.engine.evictor);
   }
@@ -103,6 +106,16 @@ export class LeaderProposer implements Proposer {
     }
     sender.send(entries, nowMs);
     return leader.sequence;
+  }
+
+  deferEviction(evict: () => void): boolean {
+    return this.discards.defer(evict);
+  }
+
+  proposeEviction(tombstones: readonly Write[]): void {
+    if (this.discards.discard(tombstones)) return;
+    this.propose(tombstones, undefined);
+    this.memory.leftTombstones(tombstones.length);
   }
 
   isCommitted(sequence: number): boolean {
@@ -238,6 +251,7 @@ export class LeaderProposer implements Proposer {
   }
 
   storageFailed(): void {
+    this.discards.storageFailed();
     this.markIndeterminate("storage failed");
     if (!this.showsUnstored) return;
     this.reads.showUnstored();

@@ -22,7 +22,7 @@ export class Purge {
   readonly #parts: LeaderParts;
   /** Tombstones up to this sequence number are dropped even if a member lacks them. */
   #forced = 0;
-  /** The keys of the tombstones that are gone from memory, but not from the disk. */
+  /** The keys whose entries are gone from memory, but not from the disk. */
   #dropped: string[] = [];
   /** By index, the tombstones that each follower needed when it was last seen catching up. */
   readonly #catchingUp = new Map<number, { readonly needsAbove: number; readonly atMs: number }>();
@@ -35,10 +35,11 @@ export class Purge {
    * Drops the next tombstones from memory. `handedToStorage` is a sequence number.
    */
   drop(handedToStorage: number, step: Step): void {
-    pushAll(
-      this.#dropped,
-      this.dropper.drop(this.#parts.leadership.replica, handedToStorage, step),
-    );
+    this.add(this.dropper.drop(this.#parts.leadership.replica, handedToStorage, step));
+  }
+
+  add(dropped: readonly string[]): void {
+    pushAll(this.#dropped, dropped);
   }
 
   takeDropped(): readonly string[] {

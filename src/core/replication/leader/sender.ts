@@ -52,6 +52,8 @@ export class Sender {
   readonly #lag: LagClock;
   /** The changes of this turn. */
   #entries: Entry[] = [];
+  /** The sequence number of the last write that has no entries (discards.ts). */
+  #discardedAt = 0;
   #commitWatermark = 0;
   /**
    * The last heartbeat that asked the followers for an acknowledgement, with a new round number.
@@ -135,6 +137,12 @@ export class Sender {
     }
   }
 
+  /** Stores the newest write, which has discarded these keys, with the turn that is ending. */
+  discarded(keys: readonly string[]): void {
+    this.purge.add(keys);
+    this.#discardedAt = this.#parts.leader.sequence;
+  }
+
   committed(): void {
     const handedToStorage = this.handedToStorage;
     this.#cancelAnnounce ??= this.#parts.clock.after(ANNOUNCE_COMMIT_MS, () => {
@@ -216,12 +224,10 @@ export class Sender {
     const forgotten = this.purge.takeDropped();
     this.#entries = [];
     const last = entries[entries.length - 1];
-    const upTo = last?.sequence ?? this.handedToStorage;
+    const upTo = Math.max(last?.sequence ?? this.handedToStorage, this.#discardedAt);
     assertRule(upTo === leader.sequence, "each write is sent and stored in its turn");
-    if (last !== undefined) {
-      this.#sendEntries(entries);
-      this.handedToStorage = last.sequence;
-    }
+    if (last !== undefined) this.#sendEntries(entries);
+    this.handedToStorage = upTo;
     return last === undefined && forgotten.length === 0 ? undefined : { entries, forgotten };
   }
 

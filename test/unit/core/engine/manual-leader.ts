@@ -120,6 +120,14 @@ export class ManualLeader implements Proposer {
     return this.sequence;
   }
 
+  deferEviction(): boolean {
+    return false;
+  }
+
+  proposeEviction(tombstones: readonly Write[]): void {
+    this.propose(tombstones, undefined);
+  }
+
   isCommitted(sequence: number): boolean {
     return this.#leader.isCommitted(sequence);
   }
