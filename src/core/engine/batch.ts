@@ -25,6 +25,7 @@ import { admitToDisk } from "./disk-guard.ts";
 import type { FlushSweep } from "./flush/sweep.ts";
 import type { Interpreter } from "./interpreter.ts";
 import type { KeyEvents, RequestEvents } from "./key-events.ts";
+import { AwaitsKeyOrder, type KeyOrderWaits } from "./key-order-waits.ts";
 import type { KeyQueues } from "./key-queues.ts";
 import { type MemoryGuard, SMALL_WRITE_BYTES } from "./memory-guard.ts";
 import type { Receipts } from "./once/receipts.ts";
@@ -75,6 +76,7 @@ export interface BatchParts {
   readonly clock: StoredClock;
   readonly guard: MemoryGuard;
   readonly roomWaits: RoomWaits;
+  readonly keyOrderWaits: KeyOrderWaits;
   readonly queues: KeyQueues;
   readonly interpreter: Interpreter;
   readonly cleanup: Cleanup;
@@ -213,6 +215,10 @@ export class Batch implements Waiter, KeyFilter, OpenBatch {
       view.work.checkFrame(view.writes.items);
     } catch (thrown) {
       if (request.isImmediate && thrown instanceof KvError) return false;
+      if (thrown instanceof AwaitsKeyOrder) {
+        this.#parts.keyOrderWaits.add(request);
+        return true;
+      }
       if (!(thrown instanceof KvError) || thrown.status >= 500) throw thrown;
       error = thrown;
     }

@@ -29,6 +29,7 @@ import { Expiry } from "./expiry.ts";
 import { FlushSweep } from "./flush/sweep.ts";
 import type { Interpreter } from "./interpreter.ts";
 import { KeyEvents } from "./key-events.ts";
+import { KeyOrderWaits } from "./key-order-waits.ts";
 import { KeyQueues, type Ticket } from "./key-queues.ts";
 import { MemoryGuard } from "./memory-guard.ts";
 import { Receipts } from "./once/receipts.ts";
@@ -88,6 +89,7 @@ class LeaderEngine implements Engine {
       clock,
       guard: new MemoryGuard(leader, { eviction: this.evictor, receipts, roomWaits }),
       roomWaits,
+      keyOrderWaits: new KeyOrderWaits(leader, this.#submitOrReject),
       queues,
       interpreter,
       cleanup,
@@ -108,7 +110,8 @@ class LeaderEngine implements Engine {
   }
 
   get busy(): boolean {
-    return !this.#queues.empty || !this.#parts.roomWaits.isEmpty;
+    const { roomWaits, keyOrderWaits } = this.#parts;
+    return !this.#queues.empty || !roomWaits.isEmpty || !keyOrderWaits.isEmpty;
   }
 
   get deletedBytes(): number {
@@ -209,6 +212,7 @@ class LeaderEngine implements Engine {
     this.#blocked = [];
     this.#parts.waiters.end(error);
     this.#parts.roomWaits.end(error);
+    this.#parts.keyOrderWaits.end(error);
     for (const { request } of this.#queues.clear()) request.reject(error());
   }
 

@@ -15,6 +15,7 @@ import { databaseOf, storedKey } from "../entries/keys/databases.ts";
 import { covers, isInternal } from "../entries/keys/internal-keys.ts";
 import { compareKeys } from "../entries/keys/key-order.ts";
 import { OrderedKeys } from "./collections/ordered-keys.ts";
+import { AwaitsKeyOrder } from "./key-order-waits.ts";
 
 interface Lister {
   written(key: string): Write | undefined;
@@ -68,15 +69,19 @@ export class KeyListing {
     }
   }
 
-  /** An upper bound on the number of keys that `from` yields. For a reply, use `count`. */
+  /**
+   * About how many keys `from` yields. For a reply, use `count`. For a whole database, this does
+   * not wait for the key order, but then leaves out the batch's writes.
+   */
   size(prefix: string): number {
-    const order = this.#orderOf(prefix);
-    return order.rank(prefix + PAST_ALL_KEYS) - order.rank(prefix);
+    const { replica } = this.#source;
+    const isCounted = prefix === rootOf(prefix) && !replica.indexes.hasKeyOrder;
+    return isCounted ? replica.storedKeysIn(databaseOf(prefix)) : this.#sizeOf(prefix);
   }
 
   /** The sizes of the replica's keys and values with this prefix, without the batch's writes. */
   storedBytes(prefix: string) {
-    return this.#source.replica.ranks(rootOf(prefix)).bytesWith(prefix);
+    return this.#ranksOf(rootOf(prefix)).bytesWith(prefix);
   }
 
   count(prefix: string): number {
@@ -87,9 +92,9 @@ export class KeyListing {
 
   /** Like `count`, but the request does not wait for uncommitted keys, so no reply may show it. */
   visible(prefix: string): number {
-    let count = this.size(prefix);
+    let count = this.#sizeOf(prefix);
     for (const key of this.#overwritten) if (covers(prefix, key)) count += 1;
-    return count - this.#source.replica.ranks(rootOf(prefix)).countHidden(prefix);
+    return count - this.#ranksOf(rootOf(prefix)).countHidden(prefix);
   }
 
   /**
@@ -100,13 +105,18 @@ export class KeyListing {
     if (this.#uncommitted?.delete(key)) this.#view.discover(key);
   }
 
+  #sizeOf(prefix: string): number {
+    const order = this.#orderOf(prefix);
+    return order.rank(prefix + PAST_ALL_KEYS) - order.rank(prefix);
+  }
+
   #orderOf(prefix: string): OrderedKeys {
     if (!isMemberKey(prefix)) this.#uncommitted ??= this.#findUncommitted();
     const root = rootOf(prefix);
     const { replica } = this.#source;
     const order = this.#orders.getOrInsertComputed(
       root,
-      () => new OrderedKeys(replica.ranks(root)),
+      () => new OrderedKeys(this.#ranksOf(root)),
     );
     for (const key of this.#unordered.get(root)?.splice(0) ?? []) {
       const write = this.#view.written(key);
@@ -115,6 +125,12 @@ export class KeyListing {
       madeProgress();
     }
     return order;
+  }
+
+  #ranksOf(root: string) {
+    const { replica } = this.#source;
+    if (!isMemberKey(root) && !replica.indexes.hasKeyOrder) throw new AwaitsKeyOrder();
+    return replica.ranks(root);
   }
 
   #findUncommitted(): Set<string> {

@@ -91,8 +91,9 @@ export function* walkForBackup(
  */
 function* flushedKeys(replica: Replica, marks: FlushMarks): Generator<ReadEntry | undefined> {
   for (const prefix of marks.prefixes) {
-    for (const entry of replica.walkStored({ prefix, after: null, values: false })) {
-      yield marks.hides(entry) ? masked(entry) : undefined;
+    const walk = replica.walkStored({ prefix, after: null, values: false });
+    for (const entry of replica.indexes.inKeyOrder(walk)) {
+      yield entry && marks.hides(entry) ? masked(entry) : undefined;
     }
   }
 }

@@ -38,12 +38,14 @@ export interface Survivors {
 /**
  * Returns the entries that survive a flush: all except tombstones, the hidden keys of flushed
  * databases, and collection members that no surviving key owns. Returns undefined if no flush of a
- * whole database hides a key, or if the survivors are too many to copy.
+ * whole database hides a key, if the survivors are too many to copy, or if finding them needs the
+ * key order, and that is missing.
  */
 export function survivorsOf(data: IndexedStore): Survivors | undefined {
   const { store, records, tombstones, collections, flushedKeys } = data;
   const expectedKeys = store.size - tombstones.size - collections.members - flushedKeys;
   if (flushedKeys === 0 || expectedKeys > SURVIVORS_MAX.entries) return undefined;
+  if (store.unordered.size > 0 && unflushedDatabases(data).length > 0) return undefined;
   const keys = [...keysOf(data)];
   // Give up if the count differs, because a key outside all known ranges would be lost.
   if (keys.length !== expectedKeys) return undefined;
@@ -65,11 +67,17 @@ function* keysOf(data: IndexedStore): Generator<number> {
     const end = store.rank(to);
     for (let rank = store.rank(from); rank < end; rank++) yield store.numberAt(rank);
   }
-  for (const database of ALL_DATABASES.filter((it) => sinceFlush.of(it) === undefined)) {
+  for (const database of unflushedDatabases(data)) {
     const ranks = new KeyRanks(data, storedKey(database, ""));
     for (let rank = 0; rank < ranks.size; rank++) yield ranks.numberAt(rank);
   }
   yield* sinceFlush.numbers(byVersion);
+}
+
+function unflushedDatabases({ live, sinceFlush }: IndexedStore): number[] {
+  return ALL_DATABASES.filter(
+    (it) => sinceFlush.of(it) === undefined && live.countsOf(it).keys > 0,
+  );
 }
 
 function* withMembers({ store, records, collections }: IndexedStore, number: number) {

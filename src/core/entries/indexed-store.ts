@@ -12,6 +12,7 @@ import type { KeyUsage } from "./indexes/key-usage.ts";
 import { LiveKeys } from "./indexes/live-keys.ts";
 import type { Recent } from "./indexes/recent.ts";
 import { VersionIndex } from "./indexes/version-index.ts";
+import { VersionOrder } from "./indexes/version-order.ts";
 import { ALL_DATABASES } from "./keys/databases.ts";
 import { CollectionIndex } from "./store/collection-index.ts";
 import { EntryStore } from "./store/entry-store.ts";
@@ -35,7 +36,7 @@ export class IndexedStore {
   readonly store = new EntryStore();
   readonly records = this.store.records;
   /** The replicated entries by sequence number. Injected entries (epoch 0) are excluded. */
-  readonly byVersion = new VersionIndex();
+  readonly byVersion = new VersionOrder(this.store);
   /** The tombstones by sequence number. */
   readonly tombstones = new VersionIndex();
   readonly live = new LiveKeys(this.store);

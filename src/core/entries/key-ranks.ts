@@ -8,7 +8,7 @@ import { madeProgress } from "#base/work/progress.ts";
 import { isMemberKey, isScored } from "./collections/member-entry.ts";
 import type { IndexedStore } from "./indexed-store.ts";
 import { clientKey, databaseOf } from "./keys/databases.ts";
-import { INTERNAL_PREFIX } from "./keys/internal-keys.ts";
+import { INTERNAL_PREFIX, isInternal } from "./keys/internal-keys.ts";
 
 export class KeyRanks {
   readonly size: number;
@@ -31,6 +31,7 @@ export class KeyRanks {
     const { store, collections } = data;
     this.#data = isMemberKey(prefix) ? undefined : data;
     const index = isMemberKey(prefix) && !isScored(prefix) ? collections : store;
+    if (prefix === "" || !isInternal(prefix)) store.orderKeys();
     this.#index = index;
     this.#store = store;
     // Database 0 starts after the empty key, which is internal.

@@ -15,6 +15,7 @@ import type { Piece } from "./formats/json-string.ts";
 import { KeyRanks } from "./key-ranks.ts";
 import { type KeyRange, walkAll, walkRange } from "./key-walk.ts";
 import { ALL_DATABASES, type EvictionScope } from "./keys/databases.ts";
+import { OptionalIndexes } from "./optional-indexes.ts";
 import { ReplicaCounts } from "./replica-counts.ts";
 import type { CollectionIndex } from "./store/collection-index.ts";
 import type { RunStart } from "./store/entry-store.ts";
@@ -25,6 +26,9 @@ import { VersionScan } from "./version-scan.ts";
 import { findVisible, hiddenRecordsOf, walkVisible } from "./visibility.ts";
 
 export abstract class ReplicaReads extends ReplicaCounts {
+  /** A reader of client keys in order, or of old entries by version, must ask here first. */
+  readonly indexes = new OptionalIndexes(() => this.data);
+
   /**
    * Returns the key's entry, which may be a tombstone. Undefined also for a key that a flush hides.
    */
@@ -160,6 +164,11 @@ export abstract class ReplicaReads extends ReplicaCounts {
    */
   ranks(prefix: string): KeyRanks {
     return new KeyRanks(this.data, prefix);
+  }
+
+  /** The size of `ranks` for a database, which needs no key order. */
+  storedKeysIn(database: number): number {
+    return this.data.live.countsOf(database).keys;
   }
 
   /**

@@ -70,6 +70,7 @@ export function* walkKeys({ groups, clock }: Node): Generator<string | undefined
   do {
     const page = { prefix: "", after, limit: PAGE_KEYS, values: false };
     const copies = [...groups.values()].filter(({ rolledBack }) => !rolledBack);
+    for (const { replica } of copies) yield* replica.indexes.inKeyOrder([]);
     const walks = copies.map((group) => group.reads.walk.bind(group.reads));
     const { items, next }: ListPage = listPage(walks, page, clock);
     if (items.length === 0 && next !== null) yield undefined;

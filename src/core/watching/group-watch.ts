@@ -123,6 +123,7 @@ export class GroupWatch implements Watch {
   /** Whether the watch skips the history, and starts at the feed's position at the first read. */
   #fromNow: boolean;
   readonly #pace: ScanScheduler;
+  readonly #pacer: Scheduler["pacer"];
   /** The scan's state while it is partway through the batch that follows `#position`. */
   #inBatch: VersionScan | undefined;
   #pages = 0;
@@ -147,6 +148,7 @@ export class GroupWatch implements Watch {
     };
     this.prefix = prefix;
     this.dropped = prefix === EVERY_DATABASE ? new DroppedDeletes() : undefined;
+    this.#pacer = scheduler.pacer;
     this.#pace = new ScanScheduler(
       scheduler,
       this.dropped !== undefined,
@@ -251,6 +253,11 @@ export class GroupWatch implements Watch {
   readPage(replica: Replica, upTo: number): ScannedPage | undefined {
     const position = this.#position;
     const lacksFlush = this.flushed.hasUnsentDeletes;
+    const missing = missingIndex(replica, position, lacksFlush);
+    if (missing !== undefined) {
+      replica.indexes.whenBuilt(missing, this.#pacer, this.wake);
+      return undefined;
+    }
     const backlog = { replica, position, upTo, isWhole: this.#whole, lacksFlush };
     return this.#pace.run(backlog, this.wake, (quota) => {
       this.#pages += 1;
@@ -469,6 +476,13 @@ export class GroupWatch implements Watch {
     this.#gather(undefined);
     return { type: "reset", token: this.#feed.token(0) };
   }
+}
+
+/** The index that must be built before a scan can read its next page, if any. */
+function missingIndex(replica: Replica, position: number, lacksFlush: boolean) {
+  const { indexes } = replica;
+  if (!indexes.hasVersionsAbove(position)) return "versions";
+  return lacksFlush && replica.hasHiddenKeys && !indexes.hasKeyOrder ? "keyOrder" : undefined;
 }
 
 /** How much of a watcher's buffer these entries take. */

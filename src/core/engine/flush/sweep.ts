@@ -81,6 +81,8 @@ export class FlushSweep {
     if (this.#mark !== undefined) this.#writes.wake();
   }
 
+  readonly #ordered = (): void => this.tick();
+
   stop(): void {
     this.#writes.hasEnded = true;
     this.#mark = undefined;
@@ -106,7 +108,10 @@ export class FlushSweep {
     if (!leader.isSingle || leader.commitWatermark < leader.sequence || replica.isBeingRead) return;
     this.#mayDrop = false;
     const awaited = this.#waiters.awaitedKeys.filter((key) => replica.sequenceOf(key) > 0);
-    if (!leader.dropFlushed()) return;
+    if (!leader.dropFlushed()) {
+      this.#mayDrop = !replica.indexes.hasKeyOrder;
+      return;
+    }
     const gone = awaited.filter((key) => replica.sequenceOf(key) === 0);
     this.#waiters.written(gone.map((key) => ({ key, value: undefined })));
   }
@@ -116,6 +121,10 @@ export class FlushSweep {
     if (this.#mark === undefined || this.isMarkUncommitted) return 0;
     if (this.#ranges.length > 0) {
       if (leader.replica.reclaimBytesMax < 0) return 0;
+      if (!leader.replica.indexes.hasKeyOrder) {
+        leader.replica.indexes.whenBuilt("keyOrder", leader.pacer, this.#ordered);
+        return 0;
+      }
       const tombstones = this.#nextTombstones(limit);
       if (tombstones.length > 0) leader.propose(tombstones, undefined);
       this.#waiters.written(tombstones);

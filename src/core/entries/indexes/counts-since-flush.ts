@@ -9,7 +9,7 @@ import { clientVersionAt } from "../formats/body.ts";
 import { compareVersions, type Version } from "../formats/version.ts";
 import type { EntryStore } from "../store/entry-store.ts";
 import { DatabaseCounts } from "./database-counts.ts";
-import type { VersionIndex } from "./version-index.ts";
+import type { VersionOrder } from "./version-order.ts";
 
 interface Flushed {
   readonly version: Version;
@@ -48,7 +48,7 @@ export class CountsSinceFlush {
    * Switches to these flush marks. Each new mark costs a pass over the entries that are newer than
    * it.
    */
-  follow(marks: FlushMarks | undefined, byVersion: VersionIndex): void {
+  follow(marks: FlushMarks | undefined, byVersion: VersionOrder): void {
     if (marks === this.#marks) return;
     const earlier = this.#databases;
     const added = new Map<number, Flushed>();
@@ -69,11 +69,11 @@ export class CountsSinceFlush {
   /**
    * Yields the record numbers of all keys that were written to a flushed database after its flush.
    */
-  numbers(byVersion: VersionIndex): IteratorObject<number> {
+  numbers(byVersion: VersionOrder): IteratorObject<number> {
     return this.#newer(this.#databases, byVersion).map(({ number }) => number);
   }
 
-  *#newer(databases: ReadonlyMap<number, Flushed>, byVersion: VersionIndex) {
+  *#newer(databases: ReadonlyMap<number, Flushed>, byVersion: VersionOrder) {
     if (databases.size === 0) return;
     const store = this.#store;
     const sequences = databases.values().map(({ version }) => version.sequence);

@@ -15,7 +15,7 @@ import type { EntryStore } from "../store/entry-store.ts";
 import type { Records } from "../store/records.ts";
 import type { CountsSinceFlush } from "./counts-since-flush.ts";
 import type { LiveKeys } from "./live-keys.ts";
-import type { VersionIndex } from "./version-index.ts";
+import type { VersionOrder } from "./version-order.ts";
 
 /** One call reads at most this many records, which takes a few tenths of a millisecond. */
 const READ_AT_ONCE = 2_048;
@@ -44,7 +44,7 @@ interface Data {
   readonly store: EntryStore;
   readonly records: Records;
   readonly live: LiveKeys;
-  readonly byVersion: VersionIndex;
+  readonly byVersion: VersionOrder;
   readonly sinceFlush: CountsSinceFlush;
 }
 

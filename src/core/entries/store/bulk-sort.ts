@@ -19,7 +19,7 @@ export const WORD_BYTES = 6;
 export const WORD_BASE = 257;
 
 /** How many records a step visits, in less than a millisecond. */
-const STEP = 4_096;
+export const STEP = 4_096;
 /** Ranges up to this length are sorted by insertion. */
 const SHORT = 24;
 
@@ -38,13 +38,22 @@ export interface BulkIndex {
 
 /** Fills an index from the records 1 to `highest`, which must not change between the steps. */
 export function* buildInBulk(index: BulkIndex, highest: number): Generator<undefined> {
+  const numbers = yield* sortedInSteps(index, highest);
+  yield* inSteps(numbers.length, (at) => index.append(numbers[at] as number));
+}
+
+/** Returns, in order, those of the records 1 to `highest` that the index includes. */
+export function* sortedInSteps(
+  index: Omit<BulkIndex, "append">,
+  highest: number,
+): Generator<undefined, Int32Array> {
   const numbers = new Int32Array(highest);
   let count = 0;
   yield* inSteps(highest, (at) => {
     if (index.includes(at + 1)) numbers[count++] = at + 1;
   });
   yield* sortingByWords(numbers.subarray(0, count), index.wordOf);
-  yield* inSteps(count, (at) => index.append(numbers[at] as number));
+  return numbers.subarray(0, count);
 }
 
 /** Sorts the numbers in place. Their records must not change between the steps. */

@@ -1,3 +1,8 @@
+import type { ImageReader, ImageWriter } from "../formats/image.ts";
+
+/** How many words go into one block of an image. */
+const SAVED_AT_ONCE = 4_096;
+
 /** A set of record numbers, with one bit for each up to the highest. A `Set` is far slower. */
 export class NumberSet {
   size = 0;
@@ -23,6 +28,26 @@ export class NumberSet {
     this.#flip(number);
     this.size -= 1;
     return true;
+  }
+
+  save(to: ImageWriter): void {
+    to.numbers(this.size, this.#words.length);
+    for (const block of this.#blocks()) to.block(block);
+  }
+
+  *restore(from: ImageReader): Generator<undefined> {
+    this.size = from.integer();
+    this.#words = new Int32Array(from.integer());
+    for (const block of this.#blocks()) {
+      from.fill(block);
+      yield;
+    }
+  }
+
+  *#blocks(): Generator<Int32Array> {
+    for (let at = 0; at < this.#words.length; at += SAVED_AT_ONCE) {
+      yield this.#words.subarray(at, at + SAVED_AT_ONCE);
+    }
   }
 
   #flip(number: number): void {

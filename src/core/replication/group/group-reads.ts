@@ -96,6 +96,12 @@ export class GroupReads {
     };
   }
 
+  /** `walk` and `run` must wait for this. Returns undefined if they can start now. */
+  untilKeyOrder(): Promise<void> | undefined {
+    const { replica, options } = this.#state;
+    return replica.indexes.untilKeyOrder(options.clock.scheduler.pacer);
+  }
+
   /** Yields this replica's keys in order. Deleted and expired ones have no value. */
   walk(range: KeyRange): Iterable<ReadEntry> {
     return readAll(wholeEntries(range, this.#state), this.#hiddenUpToMs);
@@ -110,7 +116,8 @@ export class GroupReads {
   *entries(database = 0): Generator<ReadEntry | undefined> {
     const { replica } = this.#state;
     const walk = replica.walk({ prefix: storedKey(database, ""), after: null });
-    for (const entry of this.#withWholeStrings(replica, readAll(walk, this.#hiddenUpToMs))) {
+    const entries = replica.indexes.inKeyOrder(readAll(walk, this.#hiddenUpToMs));
+    for (const entry of this.#withWholeStrings(replica, entries)) {
       yield entry?.value === undefined ? undefined : entry;
     }
   }

@@ -39,6 +39,7 @@ import { reportOf } from "./group-report.ts";
 import { isPlainMember, standingIn } from "./group-standing.ts";
 import { GroupState } from "./group-state.ts";
 import { GroupWatches } from "./group-watches.ts";
+import { IndexPolicy } from "./index-policy.ts";
 
 /**
  * A follower prunes its list of orphans (collections that have lost their key but still have
@@ -60,6 +61,7 @@ export class Group implements Participant {
   readonly #memoryReports: MemoryReports;
   readonly #contact: Contact;
   readonly #loader: SnapshotLoader;
+  readonly #indexPolicy: IndexPolicy;
   /** Tracks key usage for eviction. Undefined until there is an eviction policy. */
   #cache: GroupCache | undefined;
   /** This group's share of `Memory.dataBytes`. */
@@ -74,6 +76,7 @@ export class Group implements Participant {
     this.#state.countMemory = () => this.#countMemory();
     this.#contact = new Contact(this.#state);
     this.#loader = new SnapshotLoader(this.#state);
+    this.#indexPolicy = new IndexPolicy(this.#state);
     this.barriers = new ReadBarriers(this.#state);
     this.#memoryReports = new MemoryReports(this.#state);
     this.roles = new Roles(this.#state);
@@ -285,6 +288,7 @@ export class Group implements Participant {
     this.#state.clock.sync();
     this.#countMemory();
     this.#pruneOrphans(0);
+    this.#indexPolicy.tick();
     this.#memoryReports.send(this.#countedBytes, true);
     this.#cache?.review();
     const { tombstoneLimits, options, contents } = this.#state;
@@ -422,6 +426,7 @@ export class Group implements Participant {
 
   turnEnded(): void {
     this.#state.replica.emptyBuffer();
+    this.#indexPolicy.turnEnded();
     this.#countMemory();
     // Pruning sorts the newest collection members, which a follower can otherwise avoid (see
     // LazyIndex). So a follower prunes here only if it has many orphans.

@@ -48,6 +48,8 @@ export class PageSender {
   readonly #storing = new Map<number, { first: Storing; sinceMs: number; latest: Storing }>();
   /** The followers whose next page waits for a background step, oldest first. */
   readonly #due = new Set<number>();
+  /** The followers whose catch-up waits for the version index, which a single node may lack. */
+  readonly #unindexed = new Set<number>();
   readonly #task: Task;
   readonly #owner = { hasEnded: false };
 
@@ -59,6 +61,7 @@ export class PageSender {
 
   stop(): void {
     this.#owner.hasEnded = true;
+    this.#unindexed.clear();
     this.bulk.stop();
   }
 
@@ -67,9 +70,19 @@ export class PageSender {
     this.#parts.leader.joined(follower, held);
     this.#meters.delete(follower);
     this.#storing.delete(follower);
-    this.bulk.offer(follower);
-    this.#send(follower);
+    const { indexes } = this.#parts.leadership.replica;
+    this.#unindexed.add(follower);
+    if (indexes.hasVersionsAbove(0)) this.#beginIndexed();
+    else indexes.whenBuilt("versions", this.#parts.clock.scheduler.pacer, this.#beginIndexed);
   }
+
+  readonly #beginIndexed = (): void => {
+    for (const follower of this.#unindexed) {
+      this.#unindexed.delete(follower);
+      this.bulk.offer(follower);
+      this.#send(follower);
+    }
+  };
 
   /** Continues a catch-up, or resumes one, after an acknowledgement from a follower that lags. */
   advance(follower: number): void {
@@ -104,6 +117,7 @@ export class PageSender {
     const unsent = progress?.unsent(leader.sequence);
     const rest = progress?.synced === false ? this.#afterLastPage(follower) : undefined;
     if (!unsent) return progress?.streaming ? rest : undefined;
+    if (this.#unindexed.has(follower)) return estimate(0, 1, 0);
     // Count entries, not sequence numbers, most of which may belong to overwritten entries.
     const entries = leadership.replica.countAbove(unsent.from, unsent.until);
     const meter = this.#meters.get(follower);
@@ -166,7 +180,7 @@ export class PageSender {
   #sendOne(follower: number, stepBudget?: number): boolean {
     const { leader, throttle } = this.#parts;
     const progress = leader.followers[follower];
-    if (progress?.removed !== false) return false;
+    if (progress?.removed !== false || this.#unindexed.has(follower)) return false;
     if (progress.learner && throttle.waitMs > 0) {
       this.#sendLater(follower);
       return false;

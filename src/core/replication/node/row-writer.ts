@@ -14,6 +14,8 @@ const STEP_BYTES = 32 * 1024;
 const RETRY_AFTER_MS = 10_000;
 /** How long a step waits before it tries again if the replica has changes that are not on disk. */
 const UNSTORED_MS = 1;
+/** The same if the key order is being built. */
+const UNORDERED_MS = 100;
 
 interface Source extends Pick<Group, "replica" | "isStored" | "afterCommit"> {
   readonly clock: Pick<Group["clock"], "after" | "hasEnded">;
@@ -76,7 +78,7 @@ export class RowWriter {
    * Ends early if another state replaces the replica.
    */
   *#steps(number: number, group: Source): Generator<number | undefined> {
-    const { files, logger, settings } = this.#parts;
+    const { clock, files, logger, settings } = this.#parts;
     const file = files.adopted.get(number);
     const { replica } = group;
     const entries = replica.sorted();
@@ -84,6 +86,11 @@ export class RowWriter {
       while (file && files.adopted.get(number)?.name === file.name && group.replica === replica) {
         if (!group.isStored || files.awaitsSync?.()) {
           yield UNSTORED_MS;
+          continue;
+        }
+        if (!replica.indexes.hasKeyOrder) {
+          replica.indexes.whenBuilt("keyOrder", clock.scheduler.pacer);
+          yield UNORDERED_MS;
           continue;
         }
         replica.emptyBuffer();

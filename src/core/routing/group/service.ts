@@ -100,11 +100,15 @@ export function createRedirectingService(
 }
 
 function listHere(here: Ranges, page: ListOptions, atLeader: () => ReturnType<Ranges["list"]>) {
-  try {
-    return here.list(page);
-  } catch (error) {
+  function recover(error: unknown) {
     if (error !== INCOMPLETE) throw error;
     return atLeader();
+  }
+  try {
+    const listed = here.list(page);
+    return listed instanceof Promise ? listed.catch(recover) : listed;
+  } catch (error) {
+    return recover(error);
   }
 }
 
@@ -115,17 +119,20 @@ function groupRanges({ group, clock }: Node, topology: GroupTopology): Ranges {
     if (options.requireLeader && group.cutOff) throw cutOffError();
     return group.watches.watch(options);
   }
-  async function read(step: UsageStep) {
+  /** Calls `read` once the keys are in order, which they usually are. */
+  function inOrder<T>(read: () => T): T | Promise<T> {
     topology.checkReadable();
-    return [usagePage({ clock, replicas: [group.reads], countsManual: true }, step)];
+    const ordering = group.reads.untilKeyOrder();
+    return ordering === undefined ? read() : ordering.then(() => inOrder(read));
+  }
+  async function read(step: UsageStep) {
+    return inOrder(() => [usagePage({ clock, replicas: [group.reads], countsManual: true }, step)]);
   }
   return {
     watch,
     usage: (options) => measureUsage({ clock, partitions: [ONLY], read }, options),
-    list(options) {
-      topology.checkReadable();
-      return listPage([group.reads.walk.bind(group.reads)], options, clock);
-    },
+    list: (options) =>
+      inOrder(() => listPage([group.reads.walk.bind(group.reads)], options, clock)),
     async streamSnapshot() {
       // Confirm the leadership with a read. A leader that was deposed without noticing would lack
       // the writes acknowledged since.

@@ -35,6 +35,8 @@ export async function deleteBatch(
   step: DeleteStep,
   time: DeleteTime,
 ): Promise<DeletedBatch> {
+  const ordering = leader.replica.indexes.untilKeyOrder(leader.proposer.pacer);
+  if (ordering !== undefined) await ordering;
   if (step.cursor === null) leader.proposer.observer?.flushes(step.prefix);
   const pick = () => pickKeys(leader, step);
   const { keys, next } = step.cursor === null ? pick() : await time.steps.run(pick);

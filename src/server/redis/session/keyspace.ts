@@ -270,7 +270,7 @@ export class Keyspace {
     }
     await reads.caughtUp();
     // This fails if the node has no data yet.
-    await this.service.list({ prefix: "", after: null, limit: 1, values: false });
+    this.service.readSource?.([]);
   }
 
   /** Makes later reads see the deletes of a flush's sweep, which report no version. */

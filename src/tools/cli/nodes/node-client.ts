@@ -174,7 +174,7 @@ export async function requestKeys(client: NodeClient, request: CommandRequest): 
 export async function refuseController(client: NodeClient, reply: Reply): Promise<void> {
   // A 404 for a missing key includes that key.
   if (reply.body.error !== "not_found" || reply.body.key !== undefined) return;
-  const status = await client.get("/status").catch(ignoreForbidden);
+  const status = await client.get("/status?data=false").catch(ignoreForbidden);
   const { role, workers } = status ?? (await client.get<Answer>("/health"));
   if (role !== "controller") return;
   const [first] = (Array.isArray(workers) ? workers : []) as { address?: unknown }[];

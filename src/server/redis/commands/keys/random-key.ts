@@ -65,7 +65,10 @@ function pickInScript(_: Args, script: InScript): Reply {
  */
 function randomKey(args: Args, client: Client): Reply | Promise<Reply> {
   const orDescend = (picked: Reply) => (isNil(picked) ? descend(client) : picked);
-  const pick = () => {
+  const pick = (): Reply | Promise<Reply> => {
+    const { pacer } = client.server.clock.scheduler;
+    const ordering = client.keyspace.sourceHere([])?.replica.indexes.untilKeyOrder(pacer);
+    if (ordering !== undefined) return ordering.then(pick);
     const view = client.keyspace.viewHere([]);
     if (view !== undefined) return orDescend(evaluate(args, client, view));
     return pickAtLeader(args, client).then(orDescend);
