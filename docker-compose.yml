@@ -29,6 +29,8 @@ x-environment: &environment
   MIN_DELAY: ${MIN_DELAY:-0.1ms}
   MAX_DELAY: ${MAX_DELAY:-1ms}
   ALLOWED_HOSTS: ${ALLOWED_HOSTS:-localhost}
+  # Six nodes on one machine rarely run long enough to repay the runtime's slowest compiler.
+  BUN_JSC_thresholdForFTLOptimizeAfterWarmUp: "1000000"
 
 services:
   leader:

@@ -6,7 +6,7 @@ import type { LinkRule } from "#server/contracts/link-rules.ts";
 import { LINK_RULES, RULES_HOLD, STOP_WITH_STDIN } from "../../cli/parent.ts";
 import { PROGRAM, selfCommand } from "../../cli/process.ts";
 import type { NodePlan } from "./node-plan.ts";
-import { RUNTIME_ENVIRONMENT } from "./runtime-environment.ts";
+import { LATE_OPTIMIZATION, RUNTIME_ENVIRONMENT } from "./runtime-environment.ts";
 
 /** A running node. Its log lines are passed to `takeLine` until it exits. */
 export class ChildNode {
@@ -29,6 +29,7 @@ export class ChildNode {
     const child = Bun.spawn([...selfCommand(), "serve", "--node-id", plan.id], {
       env: {
         ...RUNTIME_ENVIRONMENT,
+        ...(plan.env.WARM_UP === undefined && LATE_OPTIMIZATION),
         ...plan.env,
         ...faults,
         [STOP_WITH_STDIN]: "1",

@@ -13,3 +13,10 @@ export const RUNTIME_ENVIRONMENT = {
   // minutes (see Bun's GarbageCollectionController).
   BUN_IDLE_GC_SECONDS: "10",
 } as const;
+
+/**
+ * Makes the runtime's last compiler tier wait about 16 times as long as usual. Each node compiles
+ * the same code, which takes a third of the CPU time of a lab's first 40,000 writes. Its nodes share
+ * one machine, and mostly stop before the faster code has repaid that.
+ */
+export const LATE_OPTIMIZATION = { BUN_JSC_thresholdForFTLOptimizeAfterWarmUp: "1000000" } as const;
