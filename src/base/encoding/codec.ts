@@ -420,10 +420,10 @@ export class ByteReader {
 
   /** Skips this many bytes and returns their offset. */
   skip(bytes: number): number {
-    if (bytes > this.left) {
+    const start = this.#at;
+    if (bytes > this.bytes.length - start) {
       throw new FrameError("truncated");
     }
-    const start = this.#at;
     this.#at += bytes;
     return start;
   }

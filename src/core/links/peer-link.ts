@@ -79,7 +79,7 @@ export class PeerLink implements LinkSubscriber {
 
   /** Whether the link is up. `peerUp` has been called, or will be in this turn. */
   get connected(): boolean {
-    return this.isReachable && !this.#suspended;
+    return !this.#suspended && this.#pooled?.connection.connected === true;
   }
 
   /** Whether the connection is up, even if this group is restarting its link. */

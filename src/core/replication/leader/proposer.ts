@@ -241,9 +241,9 @@ export class LeaderProposer implements Proposer {
     }
     if (writes.length > 0) {
       this.engine.committed();
+      this.#parts.host.committed();
+      this.#parts.sender.committed();
     }
-    this.#parts.host.committed();
-    this.#parts.sender.committed();
     if (!isStable(this.#parts.leader.quorum) || this.quorumChange.busy) {
       this.quorumChange.advance();
     }

@@ -15,7 +15,7 @@ import type { Cancel } from "#base/clock.ts";
 import { pushAll } from "#base/structures/arrays.ts";
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
 import type { GroupChange } from "../../contracts/interfaces/storage.ts";
-import type { EntriesMessage, HeartbeatMessage } from "../../contracts/protocol/messages.ts";
+import type { HeartbeatMessage } from "../../contracts/protocol/messages.ts";
 import type { Entry } from "../../entries/formats/entry.ts";
 import { QUORUM_KEY } from "../../entries/group/quorum-entry.ts";
 import { assertRule } from "../assert-rule.ts";
@@ -92,9 +92,10 @@ export class Sender {
   /** Whether the unconfirmed bytes exceed the limit, apart from one large message. */
   isQueueFull(follower: number): boolean {
     const { links, linkQueueBytes } = this.#parts;
+    const excessBytes = this.queueBytes(follower) - linkQueueBytes;
+    if (excessBytes <= 0) return false;
     const sent = links.peers[follower]?.exemptBytes ?? 0;
-    const exemptBytes = Math.max(sent, this.#delay.exemptBytes(follower));
-    return this.queueBytes(follower) - exemptBytes > linkQueueBytes;
+    return excessBytes > Math.max(sent, this.#delay.exemptBytes(follower));
   }
 
   /** Returns the age in ms of the oldest entry above this watermark. */
@@ -287,27 +288,26 @@ export class Sender {
   }
 
   #sendTo(entries: readonly Entry[], isMeant: (follower: number) => boolean): void {
-    const { leader } = this.#parts;
+    const { leader, links } = this.#parts;
+    const { followers } = leader;
     const recipients: number[] = [];
     const direct: number[] = [];
-    this.#parts.links.peers.forEach((_, follower) => {
-      const progress = leader.followers[follower];
-      if (!progress?.connected || progress.behind || !isMeant(follower)) {
-        return;
-      }
+    for (let follower = 0; follower < links.peers.length; follower++) {
+      const progress = followers[follower];
+      if (!progress?.connected || progress.behind || !isMeant(follower)) continue;
       recipients.push(follower);
       if (this.#delay.applies(follower)) {
         this.#delay.hold(entries, follower);
       } else {
         direct.push(follower);
       }
-    });
-    this.#sendNow(entries, direct);
+    }
+    if (direct.length > 0) this.#sendNow(entries, direct);
     for (const follower of recipients) {
       if (this.isQueueFull(follower)) {
         const queueBytes = this.queueBytes(follower);
         leader.fellBehind(follower);
-        const { node } = this.#parts.links.peers[follower]?.peer ?? {};
+        const { node } = links.peers[follower]?.peer ?? {};
         this.#parts.logger.warn("follower.behind", { follower: node, queueBytes });
       }
     }
@@ -317,22 +317,17 @@ export class Sender {
    * Sends each message to all followers before building the next, so that it is encoded only once.
    */
   #sendNow(entries: readonly Entry[], followers: readonly number[]): void {
+    const { group, leader, links } = this.#parts;
+    const { epoch } = leader;
+    const commitWatermark = this.#commitWatermark;
     for (const part of split(entries)) {
-      const message = this.#message(part);
-      for (const follower of followers) {
-        this.#parts.links.peers[follower]?.send(message);
-      }
+      const message = { type: "entries", group, epoch, commitWatermark, entries: part } as const;
+      for (const follower of followers) links.peers[follower]?.send(message);
     }
     if (this.tracer.isAmong(entries)) {
       for (const follower of followers) {
         this.tracer.observe(follower, { leftAtMs: this.#parts.clock.nowMs() });
       }
     }
-  }
-
-  #message(entries: readonly Entry[]): EntriesMessage {
-    const { group, leader } = this.#parts;
-    const commitWatermark = this.#commitWatermark;
-    return { type: "entries", group, epoch: leader.epoch, commitWatermark, entries };
   }
 }
