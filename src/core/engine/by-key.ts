@@ -25,7 +25,8 @@ export class ByKey<Item extends { readonly key: string }> {
     }
     this.#positions?.set(item.key, items.length);
     if (items.push(item) === SEARCHED_MAX + 1) {
-      this.#positions = new Map(items.map(({ key }, at) => [key, at]));
+      this.#positions = new Map();
+      for (let at = 0; at < items.length; at++) this.#positions.set((items[at] as Item).key, at);
     }
     return true;
   }
@@ -59,7 +60,8 @@ export class ByKey<Item extends { readonly key: string }> {
       return positions.get(key) ?? -1;
     }
     const { items } = this;
-    for (let at = 0; at < items.length; at++) {
+    // A command mostly looks for what it has just written.
+    for (let at = items.length - 1; at >= 0; at--) {
       if ((items[at] as Item).key === key) return at;
     }
     return -1;

@@ -47,6 +47,10 @@ interface Located {
   readonly end: number;
 }
 
+function isCounted({ size, text }: PackedMembers): boolean {
+  return (size === 0) === (text.length === 0);
+}
+
 export class ChunkedMembers {
   size: number;
   readonly #view: View;
@@ -88,7 +92,6 @@ export class ChunkedMembers {
 
   /** Asserts that a head or tail without a count has no members, which would be lost. */
   checkEnds(): void {
-    const isCounted = ({ size, text }: PackedMembers) => (size === 0) === (text === "");
     invariant(isCounted(this.#head) && isCounted(this.#tail), "a head or tail counts its members");
   }
 

@@ -9,6 +9,7 @@
 
 import { invariant } from "#base/invariant.ts";
 import {
+  COLLECTION_TYPES,
   type CollectionType,
   hasIds,
   hasPositions,
@@ -52,10 +53,27 @@ export interface MemberPage {
 
 type Form = PackedMembers | SeparateMembers | ChunkedMembers;
 
+/** What follows from a type's descriptor. A command looks it up once. */
+interface Traits {
+  readonly order: PackedOrder;
+  /** Whether the large form has chunks. */
+  readonly isChunked: boolean;
+  readonly isStream: boolean;
+}
+
+const TRAITS = new Map<CollectionType, Traits>(
+  COLLECTION_TYPES.map((type) => {
+    const isStream = hasIds(type);
+    const isChunked = isStream || hasPositions(type);
+    return [type, { order: packedOrderOf(type), isChunked, isStream }];
+  }),
+);
+
 export class Collection {
   readonly key: string;
   readonly type: CollectionType;
   readonly view: View;
+  readonly #traits: Traits;
   /** The collection's ID. Empty until the collection is created. */
   #id = "";
   /**
@@ -77,6 +95,7 @@ export class Collection {
     this.key = key;
     this.type = type;
     this.view = view;
+    this.#traits = TRAITS.get(type) as Traits;
     const item = view.live(view.header(key));
     if (item === undefined) return;
     if (item.type !== type) throw wrongType(key);
@@ -85,7 +104,7 @@ export class Collection {
     this.#id = id;
     this.#exists = true;
     this.#members = isPacked
-      ? new PackedMembers(extra, size, bytes, packedOrderOf(type))
+      ? new PackedMembers(extra, size, bytes, this.#traits.order)
       : this.#largeForm(metadata);
     if (!isPacked) this.#extra = extra;
     else if (earliestMs !== undefined) this.#extra = TTL_MARK;
@@ -184,8 +203,12 @@ export class Collection {
     this.view.work.writtenBytes += TIME_BYTES;
   }
 
-  /** Like `set`, for a member of a list or stream that sorts before or after all others. */
-  protected addAt(end: End, name: string, value: string): void {
+  /**
+   * Like `set`, for a member of a list or stream that sorts before or after all others. The same
+   * write of the metadata can change `extra`.
+   */
+  protected addAt(end: End, { name, value }: CollectionMember, extra = this.#extra): void {
+    this.#extra = extra;
     if (this.#id === "") this.#create();
     if (!this.#members.add(end, name, value)) this.#unpack().add(end, name, value);
     this.#changed(name, value);
@@ -389,11 +412,10 @@ export class Collection {
   }
 
   #create(): void {
-    const { type } = this;
     const { pending, featureLevel } = this.view.types;
-    this.#id = pending.newId(type, featureLevel);
-    if (hasIds(type)) this.#unpack();
-    else this.#members = new PackedMembers("", 0, 0, packedOrderOf(type));
+    this.#id = pending.newId(this.type, featureLevel);
+    if (this.#traits.isStream) this.#unpack();
+    else this.#members = new PackedMembers("", 0, 0, this.#traits.order);
   }
 
   /**
@@ -414,11 +436,11 @@ export class Collection {
   }
 
   #largeForm(metadata: Metadata): SeparateMembers | ChunkedMembers {
-    const { type, view } = this;
+    const { isChunked, isStream } = this.#traits;
     const { id, size, bytes } = metadata;
-    return hasPositions(type) || hasIds(type)
-      ? new ChunkedMembers(view, metadata, hasIds(type))
-      : new SeparateMembers(view, id, size, bytes);
+    return isChunked
+      ? new ChunkedMembers(this.view, metadata, isStream)
+      : new SeparateMembers(this.view, id, size, bytes);
   }
 
   #changed(name: string, value: string | undefined): void {
@@ -431,7 +453,7 @@ export class Collection {
 
   #save(): void {
     this.#checkCounts();
-    this.#exists = this.size > 0 || hasIds(this.type);
+    this.#exists = this.#members.size > 0 || this.#traits.isStream;
     if (!this.#exists) {
       this.view.delete(this.key);
       return;

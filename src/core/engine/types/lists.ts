@@ -20,7 +20,7 @@ export class List extends Collection {
     let position = edge === undefined ? 0 : Math.round(fromSortable(edge.name));
     for (const element of elements) {
       position += step;
-      this.addAt(end, toSortable(position), element);
+      this.addAt(end, { name: toSortable(position), value: element });
     }
   }
 

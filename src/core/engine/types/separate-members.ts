@@ -29,12 +29,20 @@ export interface Search {
   readonly from: End;
 }
 
+interface Found {
+  readonly name: string;
+  readonly key: string;
+  readonly member: MemberHeader | undefined;
+}
+
 export class SeparateMembers {
   size: number;
   bytes: number;
   readonly #view: View;
   readonly #id: string;
   #knownPrefix: string | undefined;
+  /** The result of the last `get`, until the next change. Many commands read and then write. */
+  #found: Found | undefined;
 
   constructor(view: View, id: string, size = 0, bytes = 0) {
     this.size = size;
@@ -63,7 +71,10 @@ export class SeparateMembers {
   }
 
   get(name: string): string | undefined {
-    return this.read(memberKey(this.#prefix, name))?.value;
+    const key = memberKey(this.#prefix, name);
+    const member = this.read(key);
+    this.#found = { name, key, member };
+    return member?.value;
   }
 
   read(key: string): CollectionMember | undefined {
@@ -85,8 +96,9 @@ export class SeparateMembers {
   }
 
   set(name: string, value: string, expiresAtMs?: number): boolean {
-    const key = memberKey(this.#prefix, name);
-    const old = this.header(name, key);
+    const found = this.#found?.name === name ? this.#found : undefined;
+    const key = found?.key ?? memberKey(this.#prefix, name);
+    const old = found ? found.member : this.header(name, key);
     if (old !== undefined && isScored(key)) this.#record(key, old, undefined);
     const member = expiring({ name, value }, expiresAtMs);
     this.#view.types.putMember(key, storedValue(this.#prefix, member), expiresAtMs);
@@ -151,6 +163,7 @@ export class SeparateMembers {
   }
 
   #record(key: string, place: CollectionMember, member: CollectionMember | undefined): void {
+    this.#found = undefined;
     const prefix = isGroupRecord(key) ? this.#prefix + GROUP_MARK : this.#prefix;
     this.#view.types.pending.record(prefix, { sortKey: sortKeyOf(key, place), member });
   }

@@ -67,8 +67,10 @@ export class Stream extends Collection {
 
   /** The entry's ID must be greater than the last one. */
   append({ id, fields }: StreamEntry): void {
-    this.update({ lastId: id, entriesAdded: this.history.entriesAdded + 1 });
-    this.addAt("last", nameOfId(id), joinFields(fields));
+    const { entriesAdded, maxDeletedId } = this.history;
+    this.#history = { lastId: id, entriesAdded: entriesAdded + 1, maxDeletedId };
+    const member = { name: nameOfId(id), value: joinFields(fields) };
+    this.addAt("last", member, formatHistory(this.#history));
   }
 
   /** Returns true if the entry existed. */

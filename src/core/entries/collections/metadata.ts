@@ -3,6 +3,7 @@
  * into the metadata (packed-members.ts). A larger one stores them as separate entries under the ID
  * in the metadata (member-entry.ts). Every command that changes a member rewrites the metadata.
  */
+import { createTextBytes } from "#base/encoding/utf8.ts";
 import {
   COLLECTION_TYPES,
   type CollectionType,
@@ -81,9 +82,9 @@ export function collectionId(
   featureLevel = 0,
 ): string {
   const code = type === "chunks" ? CHUNKS_CODE : DESCRIPTORS[type].code;
-  const mark = featureLevel >= 8 ? STABLE_BIT * BASE ** (SEQUENCE_DIGITS - 1) : 0;
+  const mark = featureLevel >= 8 ? STABLE_MARK : 0;
   const digits = toDigits(mark + sequence, SEQUENCE_DIGITS) + toDigits(index, INDEX_DIGITS);
-  const excess = Math.floor(index / BASE ** INDEX_DIGITS);
+  const excess = Math.floor(index / INDEXES);
   if (excess === 0) return code + digits;
   const moved = Array.from(digits, (digit, at) => {
     const bit = (excess >> (digits.length - 1 - at)) & 1;
@@ -130,37 +131,46 @@ function widthOf(count: number): number {
   return width;
 }
 
+/** The position of `parseMetadata`. A closure would be allocated for every command. */
+let parsedEnd = 0;
+
+function nextCount(value: string): number {
+  let at = parsedEnd;
+  let count = 0;
+  for (let code = value.charCodeAt(at++); code >= FIRST_DIGIT; code = value.charCodeAt(at++)) {
+    count = 10 * count + code - FIRST_DIGIT;
+  }
+  parsedEnd = at;
+  return count;
+}
+
 export function parseMetadata(value: string): Metadata {
   const mark = value.charCodeAt(ID_LENGTH);
   const isPacked = mark === PACKED_MARK;
-  let at = isPacked || mark === ENDS_MARK ? ID_LENGTH + 1 : ID_LENGTH;
-  function next(): number {
-    let number = 0;
-    for (let code = value.charCodeAt(at++); code >= FIRST_DIGIT; code = value.charCodeAt(at++)) {
-      number = 10 * number + code - FIRST_DIGIT;
-    }
-    return number;
-  }
+  parsedEnd = isPacked || mark === ENDS_MARK ? ID_LENGTH + 1 : ID_LENGTH;
   let earliestMs: number | undefined;
-  if (isPacked && value[at] === TTL_MARK) {
-    earliestMs = fromDigits(value, at + 1, at + 1 + TIME_DIGITS);
-    at += 1 + TIME_DIGITS;
+  if (isPacked && value[parsedEnd] === TTL_MARK) {
+    parsedEnd += 1 + TIME_DIGITS;
+    earliestMs = fromDigits(value, parsedEnd - TIME_DIGITS, parsedEnd);
   }
-  const size = next();
-  const bytes = next();
-  let ends: Ends | undefined;
-  if (mark === ENDS_MARK) {
-    const entries = next();
-    const headSize = next();
-    const headLength = next();
-    const tailSize = next();
-    const tailLength = next();
-    const head = value.slice(at, at + headLength);
-    at += headLength + tailLength;
-    ends = { entries, head, headSize, tail: value.slice(at - tailLength, at), tailSize };
-  }
+  const size = nextCount(value);
+  const bytes = nextCount(value);
+  const ends = mark === ENDS_MARK ? nextEnds(value) : undefined;
   const id = value.slice(0, ID_LENGTH);
-  return { id, size, bytes, extra: value.slice(at), isPacked, ends, earliestMs };
+  return { id, size, bytes, extra: value.slice(parsedEnd), isPacked, ends, earliestMs };
+}
+
+function nextEnds(value: string): Ends {
+  const entries = nextCount(value);
+  const headSize = nextCount(value);
+  const headLength = nextCount(value);
+  const tailSize = nextCount(value);
+  const tailLength = nextCount(value);
+  const tailStart = parsedEnd + headLength;
+  const head = value.slice(parsedEnd, tailStart);
+  parsedEnd = tailStart + tailLength;
+  const tail = value.slice(tailStart, parsedEnd);
+  return { entries, head, headSize, tail, tailSize, firstName: undefined, lastName: undefined };
 }
 
 /** The memory of the members of the collection with this metadata value. */
@@ -178,14 +188,19 @@ const FIRST_DIGIT = 0x30;
 const BASE = 64;
 /** The bit for `hasStableSlots`, in the first digit of an ID. */
 const STABLE_BIT = BASE / 2;
+const STABLE_MARK = STABLE_BIT * BASE ** (SEQUENCE_DIGITS - 1);
+const INDEXES = BASE ** INDEX_DIGITS;
+
+const digitBytes = createTextBytes(16);
 
 /** Writes a non-negative integer as printable characters that sort like the numbers. */
 export function toDigits(number: number, length: number): string {
-  let digits = "";
-  for (let left = number; digits.length < length; left = Math.floor(left / BASE)) {
-    digits = String.fromCharCode(FIRST_DIGIT + (left % BASE)) + digits;
+  for (let at = length - 1, left = number; at >= 0; at--) {
+    const higher = Math.floor(left / BASE);
+    digitBytes[at] = FIRST_DIGIT + (left - higher * BASE);
+    left = higher;
   }
-  return digits;
+  return digitBytes.latin1Slice(0, length);
 }
 
 export function fromDigits(digits: string, start = 0, end = digits.length): number {

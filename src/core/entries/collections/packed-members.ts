@@ -28,6 +28,12 @@ export const PACKED_MAX = {
 /** The longest name or value that Redis keeps in a compact encoding by default. */
 export const COMPACT_LENGTH_MAX = 64;
 
+/** Up to this many members are compared in turn, which is quicker than preparing a search. */
+const WALKED_MAX = 16;
+
+/** A rank above all others. Unlike Infinity, it lets the runtime keep ranks as integers. */
+const AFTER_LAST = 2 ** 30;
+
 const LONG = 0x80;
 /** The byte that marks a member with an expiry time. No encoded length begins with this byte. */
 const TIMED = 0xff;
@@ -76,38 +82,57 @@ export class PackedMembers {
   }
 
   get(name: string): string | undefined {
+    return this.#find(name) ? this.text.slice(this.#valueStart, this.#end) : undefined;
+  }
+
+  header(name: string): CollectionMember | undefined {
+    return this.#find(name) ? this.at(this.#rank) : undefined;
+  }
+
+  /** Parses up to this member. If it is absent, stops at the end, where `set` adds a new one. */
+  #find(name: string): boolean {
     const { text } = this;
+    // Many commands read a member and then change it.
+    if (this.#rank >= 0 && this.#start < text.length && this.#isNamed(name)) return true;
+    if (this.size <= WALKED_MAX) {
+      for (this.#rewind(); this.#next();) if (this.#isNamed(name)) return true;
+      return false;
+    }
     const sought = lengthOf(name) + name;
     for (let at = text.indexOf(sought); at >= 0; at = text.indexOf(sought, at + 1)) {
       // The match may be part of another name or of a value. Only parsing up to it can tell.
       if (at < this.#start) this.#rewind();
       while (this.#end <= at) this.#next();
       const end = at + sought.length;
-      const isName = this.#nameEnd === end && this.#nameStart === end - name.length;
-      if (isName) return text.slice(this.#valueStart, this.#end);
+      if (this.#nameEnd === end && this.#nameStart === end - name.length) return true;
     }
-    // The name is absent. Move the position to the end, where `set` adds a new member.
-    this.#rank = Infinity;
+    this.#rank = AFTER_LAST;
     this.#start = text.length;
     this.#end = text.length;
-    return undefined;
+    return false;
   }
 
-  header(name: string): CollectionMember | undefined {
-    return this.get(name) === undefined ? undefined : this.at(this.#rank);
+  #isNamed(name: string): boolean {
+    const { text } = this;
+    const start = this.#nameStart;
+    if (this.#nameEnd - start !== name.length) return false;
+    // Compare from the end, because names tend to share their start.
+    let at = name.length - 1;
+    while (at >= 0 && text.charCodeAt(start + at) === name.charCodeAt(at)) at -= 1;
+    return at < 0;
   }
 
   /** Adds or replaces a member. Returns whether it is new, or undefined if it does not fit. */
   set(name: string, value: string, expiresAtMs?: number): boolean | undefined {
-    const old = this.get(name);
-    if (!this.#grow(name, value, old)) return undefined;
+    const oldBytes = this.#find(name) ? this.#end - this.#valueStart : undefined;
+    if (!this.#grow(name, value, oldBytes)) return undefined;
     if (this.#order !== "insertion") {
       this.#splice("");
       this.rank(this.#order === "score" ? value + name : name);
       this.#end = this.#start;
     }
     this.#splice(textOf(name, value, expiresAtMs));
-    return old === undefined;
+    return oldBytes === undefined;
   }
 
   /** Like `set`, for a new member that belongs at this end. */
@@ -207,12 +232,12 @@ export class PackedMembers {
   }
 
   /**
-   * Updates `size` and `bytes` for a member that is added, or replaces the value `old`. Returns
-   * false, and changes nothing, if that would exceed a limit.
+   * Updates `size` and `bytes` for a member that is added, or replaces a value of `oldBytes`.
+   * Returns false, and changes nothing, if that would exceed a limit.
    */
-  #grow(name: string, value: string, old: string | undefined): boolean {
-    const size = this.size + (old === undefined ? 1 : 0);
-    const bytes = this.bytes + value.length + (old === undefined ? name.length : -old.length);
+  #grow(name: string, value: string, oldBytes: number | undefined): boolean {
+    const size = this.size + (oldBytes === undefined ? 1 : 0);
+    const bytes = this.bytes + value.length + (oldBytes === undefined ? name.length : -oldBytes);
     const order = this.#order;
     if (size > packedSizeMax(order) || bytes > packedBytesMax(order, name, value)) return false;
     this.size = size;

@@ -43,13 +43,14 @@ export function formatId({ ms, sequence }: StreamId): string {
 }
 
 /** The opposite of `formatId`, for an ID that is known to be valid. */
-export function splitId(text: string): StreamId {
-  const dash = text.indexOf("-");
-  return { ms: text.slice(0, dash), sequence: text.slice(dash + 1) };
+export function splitId(text: string, start = 0, end = text.length): StreamId {
+  const dash = text.indexOf("-", start);
+  return { ms: text.slice(start, dash), sequence: text.slice(dash + 1, end) };
 }
 
 export function formatHistory({ lastId, entriesAdded, maxDeletedId }: StreamHistory): string {
-  return `${formatId(lastId)},${entriesAdded},${formatId(maxDeletedId)}`;
+  const end = maxDeletedId === MIN_ID ? ",0-0" : `,${formatId(maxDeletedId)}`;
+  return `${lastId.ms}-${lastId.sequence},${entriesAdded}${end}`;
 }
 
 /**
@@ -57,9 +58,16 @@ export function formatHistory({ lastId, entriesAdded, maxDeletedId }: StreamHist
  * `size`, its current number of entries, is used instead.
  */
 export function parseHistory(extra: string, size = 0): StreamHistory {
-  const [last, added = size, deleted = "0-0"] = extra.split(",");
-  const lastId = last ? splitId(last) : MIN_ID;
-  return { lastId, entriesAdded: Number(added), maxDeletedId: splitId(deleted) };
+  const first = extra.indexOf(",");
+  if (first < 0) {
+    return { lastId: extra ? splitId(extra) : MIN_ID, entriesAdded: size, maxDeletedId: MIN_ID };
+  }
+  const second = extra.indexOf(",", first + 1);
+  return {
+    lastId: splitId(extra, 0, first),
+    entriesAdded: Number(extra.slice(first + 1, second)),
+    maxDeletedId: extra.endsWith(",0-0") ? MIN_ID : splitId(extra, second + 1),
+  };
 }
 
 /** Parses `ms-sequence`, or `ms` with this sequence. Returns undefined for anything else. */
@@ -95,8 +103,11 @@ function nextPart(part: string): string {
 }
 
 export function nameOfId({ ms, sequence }: StreamId): string {
-  const letterOf = ({ length }: string) => String.fromCharCode(BEFORE_A + length);
   return letterOf(ms) + ms + letterOf(sequence) + sequence;
+}
+
+function letterOf({ length }: string): string {
+  return String.fromCharCode(BEFORE_A + length);
 }
 
 export function idOfName(name: string): StreamId {

@@ -45,6 +45,7 @@ function evaluate(call: RedisCall, view: View, { server }: InterpreterParts): In
   const { args, protocol, database } = call;
   let reply: Reply;
   let group: string | undefined;
+  let isEmpty = false;
   try {
     const command = commandOf(args);
     if (!("evaluate" in command)) {
@@ -57,13 +58,14 @@ function evaluate(call: RedisCall, view: View, { server }: InterpreterParts): In
     }
     if (command.removes) view.work.startRemoval();
     reply = command.evaluate(args, session, view);
-    if (command.kind === "view" && isNil(reply)) group = command.blocking?.group?.(args);
+    isEmpty = isNil(reply);
+    if (command.kind === "view" && isEmpty) group = command.blocking?.group?.(args);
   } catch (error) {
     if (!failsOneCommand(error)) throw error;
     reply = errorReply(error);
   }
   if (call.writes) for (const key of call.keys) view.deleteIfExpired(key);
-  return { reply: toBytes(reply), messages: undefined, isNil: isNil(reply), group };
+  return { reply: toBytes(reply), messages: undefined, isNil: isEmpty, group };
 }
 
 /**

@@ -112,6 +112,7 @@ export class ScriptSession implements InScript, ScriptHost {
    * node counts it as the script's reply.
    */
   ended(reply: string): void {
+    if (this.#error === "") return;
     const isUncaught = reply.startsWith(`${this.#error.trimEnd()} script: `);
     if (!isUncaught) this.server.counts.addReply(this.#error);
   }

@@ -6,13 +6,27 @@ const INFINITE = /^[+-]?inf(?:inity)?$/i;
 
 /** Like `strtod`. Returns NaN unless the whole text is a number. */
 export function parseDouble(text: string): number {
+  const whole = wholeNumberOf(text);
+  if (whole >= 0) return whole;
   if (DECIMAL.test(text)) return Number(text);
   if (INFINITE.test(text)) return text.startsWith("-") ? -Infinity : Infinity;
   const match = HEXADECIMAL.exec(text);
   if (match === null) return Number.NaN;
-  const [, sign, whole, fraction = "", exponent = "0"] = match;
-  const size = Number(`0x${whole}${fraction}`) * 2 ** (Number(exponent) - 4 * fraction.length);
+  const [, sign, digits, fraction = "", exponent = "0"] = match;
+  const size = Number(`0x${digits}${fraction}`) * 2 ** (Number(exponent) - 4 * fraction.length);
   return sign === "-" ? -size : size;
+}
+
+/** A fast path for up to 15 digits, such as a timestamp. Returns −1 for anything else. */
+function wholeNumberOf(text: string): number {
+  if (text.length === 0 || text.length > 15) return -1;
+  let number = 0;
+  for (let at = 0; at < text.length; at++) {
+    const digit = text.charCodeAt(at) - 0x30;
+    if (digit < 0 || digit > 9) return -1;
+    number = 10 * number + digit;
+  }
+  return number;
 }
 
 /** Like `parseDouble`, but also NaN if the number is too large or too small for a double. */

@@ -1,4 +1,5 @@
 /** Commands that change streams. Those that read them are in stream-reads.ts. */
+import { checkValueBytes } from "#core/contracts/requests/transaction.ts";
 import { type Retention, Stream } from "#core/engine/types/streams.ts";
 import type { View } from "#core/engine/view.ts";
 import {
@@ -12,9 +13,9 @@ import {
 } from "#core/entries/collections/stream-entry.ts";
 import { syntaxError, wrongArity } from "../../resp/errors.ts";
 import type { Args } from "../../resp/parser.ts";
-import { echoed, fail, integer, nil, OK, type Reply, ReplyError } from "../../resp/reply.ts";
+import { bulkBytes, fail, integer, nil, OK, type Reply, ReplyError } from "../../resp/reply.ts";
 import type { Session } from "../../session/client.ts";
-import { toInteger, toKey, toValue } from "../toolkit/arguments.ts";
+import { toInteger, toKey } from "../toolkit/arguments.ts";
 import { changes, notify, OWN_EVENTS } from "../toolkit/events.ts";
 import { inGroup, writes } from "../toolkit/shapes.ts";
 
@@ -87,7 +88,7 @@ export function toIdOrEnd(arg?: string, defaultSequence?: string): StreamId {
 }
 
 export function idBulk(id: StreamId): Reply {
-  return echoed(formatId(id));
+  return bulkBytes(formatId(id));
 }
 
 /** The ID argument of XADD: `*`, `ms-*` or a whole ID. */
@@ -107,7 +108,9 @@ function add(args: Args, session: Session, view: View): Reply {
   const stream = openStream(args[1], session, view);
   if (!creates && !stream.exists) return nil(session.protocol);
   const id = newId(stream, wanted);
-  toValue(fields.join(""), session.server.maxValueBytes);
+  let bytes = 0;
+  for (const field of fields) bytes += field.length;
+  checkValueBytes(bytes, session.server.maxValueBytes);
   stream.append({ id, fields });
   notify(view, "t xadd", stream.key);
   if (trim(stream) > 0) view.events?.add("t xtrim", stream.key);
