@@ -23,6 +23,7 @@ import type { GroupFollower } from "../follower/group-follower.ts";
 import { MemoryReports } from "../follower/memory-reports.ts";
 import { ReadBarriers } from "../follower/read-barriers.ts";
 import { SnapshotLoader } from "../follower/snapshot-loader.ts";
+import { UpkeepPace } from "../follower/upkeep-pace.ts";
 import type { GroupLeader } from "../leader/group-leader.ts";
 import { moveMembers } from "../members.ts";
 import type { Roster } from "../membership/roster.ts";
@@ -61,6 +62,7 @@ export class Group implements Participant {
   readonly #memoryReports: MemoryReports;
   readonly #contact: Contact;
   readonly #loader: SnapshotLoader;
+  readonly #upkeepPace = new UpkeepPace();
   readonly #indexPolicy: IndexPolicy;
   /** Tracks key usage for eviction. Undefined until there is an eviction policy. */
   #cache: GroupCache | undefined;
@@ -284,6 +286,7 @@ export class Group implements Participant {
   }
 
   tick(): void {
+    this.#upkeepPace.tick();
     this.#checkDiskRoom();
     this.#state.clock.sync();
     this.#countMemory();
@@ -425,6 +428,13 @@ export class Group implements Participant {
   }
 
   turnEnded(): void {
+    const { leader, follower, options } = this.#state;
+    const { roomBytes } = options.memory;
+    if (leader !== undefined || !this.#upkeepPace.postpones(follower, roomBytes)) this.#keepUp();
+    this.barriers.turnEnded();
+  }
+
+  #keepUp(): void {
     this.#state.replica.emptyBuffer();
     this.#indexPolicy.turnEnded();
     this.#countMemory();
@@ -434,7 +444,6 @@ export class Group implements Participant {
     this.#memoryReports.send(this.#countedBytes, false);
     if (!this.clock.hasEnded) this.#cache?.review();
     this.leader?.turnEnded();
-    this.barriers.turnEnded();
   }
 
   #pruneOrphans(ifMoreThan: number): void {
