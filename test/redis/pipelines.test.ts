@@ -106,6 +106,29 @@ test("consecutive GETs of any value are answered and counted like single ones", 
   expect(await run("pipelined")).toEqual(single);
 });
 
+test("the SETs of one turn share a round, and each client has its own event and WAIT", async () => {
+  const { leader } = await nodes.pair();
+  using subscriber = dial(leader);
+  await subscriber.oneByOne([
+    "CONFIG SET notify-keyspace-events E$",
+    "SUBSCRIBE __keyevent@0__:set",
+  ]);
+  using open = new DisposableStack();
+  const keys = ["a", "b", "c"];
+  const wires = keys.map(() => open.use(dial(leader)));
+  await Promise.all(wires.map((wire) => wire.ask("PING")));
+  // The stopped node finds all commands waiting when it continues.
+  leader.kill("SIGSTOP");
+  await Promise.all(wires.map((wire, at) => wire.send(encode(`SET ${keys[at]} 1`))));
+  leader.kill("SIGCONT");
+  for (const wire of wires) {
+    expect([await wire.reply(), await wire.ask("WAIT 1 0")]).toEqual([OK, ":1\r\n"]);
+  }
+  expect(await roundsOf(leader, keys)).toBeLessThan(keys.length);
+  const events = [await subscriber.reply(), await subscriber.reply(), await subscriber.reply()];
+  expect(events.toSorted()).toEqual(keys.map((key) => encode(`message __keyevent@0__:set ${key}`)));
+});
+
 test("a transaction across partitions fails alone", async () => {
   using wire = dial(places.worker);
   const spread = multi("INCR n", ...times(20, (at) => `SET spread${at} 1`));
