@@ -209,11 +209,11 @@ function mayShare(transaction: Transaction, isAtLeader: boolean): boolean {
   const { conditions, operations, unversioned, once, bytesMax, client } = transaction;
   if (!unversioned || once || client || bytesMax === undefined || conditions.length > 0)
     return false;
-  if (operations.length > SMALL.operations || !operations.some(mayWrite)) return false;
+  if (operations.length === 0 || operations.length > SMALL.operations) return false;
+  if (isAtLeader ? operations.some(readsKey) : !operations.some(mayWrite)) return false;
   let bytes = 0;
   for (const it of operations) {
     if (it.key === "" || it.do === "get" || it.do === "load") return false;
-    if (isAtLeader && readsKey(it)) return false;
     if (it.do !== "call") bytes += it.key.length + ("value" in it ? it.value.length : 0);
     else if (it.script?.sendsSource) return false;
     else for (const arg of it.args) bytes += arg.length;

@@ -255,8 +255,9 @@ export class Node {
    */
   get removed(): boolean {
     if (this.settings.role === "worker") return false;
-    const { leader, follower, roster } = this.group;
-    return leader === undefined && follower.leadership === undefined && roster.removed;
+    const { group } = this;
+    if (group.leader !== undefined) return false;
+    return group.follower.leadership === undefined && group.roster.removed;
   }
 
   /** Whether this node waits for the leader to add it, because it has AUTO_JOIN. */

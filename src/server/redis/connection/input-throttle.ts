@@ -93,6 +93,9 @@ export class InputThrottle {
     const isIdle = !isBusy && !isBlocked;
     const waitingBytes = parser.heldBytes;
     const heldBytes = waitingBytes + client.heldBytes;
+    // Most connections buffer nothing between their commands, so there is nothing to decide.
+    const isEmpty = heldBytes + input.expectedBytes + this.heldBytes + this.#aheadBytes === 0;
+    if (isEmpty && !this.isPaused && this.overflow === undefined) return;
     const isReserved = input.expectedBytes > 0 && !input.isWaiting;
     const reservedBytes = isReserved ? Math.min(heldBytes, input.expectedBytes) : 0;
     this.#hold(heldBytes + (isBusy ? input.expectedBytes : 0), heldBytes - reservedBytes);
