@@ -113,9 +113,9 @@ export class RoutedRequest<Request, Answer> implements Recovery<Answer>, CallSen
   }
 
   /**
-   * Starts a write but holds it back, so that it can share a transaction with other clients' writes.
-   * Returns undefined if an outage affects the write, which must then be routed alone. `leader` is
-   * this node's, if the write goes there.
+   * Starts a write but holds it back, so that it can share a transaction with other clients'
+   * writes. Returns undefined if an outage affects the write, which must then be routed alone.
+   * `leader` is this node's, if the write goes there.
    */
   hold(timing: Timing | undefined, leader: GroupLeader | undefined): Promise<Answer> | undefined {
     this.#useTiming(timing);
@@ -141,7 +141,7 @@ export class RoutedRequest<Request, Answer> implements Recovery<Answer>, CallSen
     this.#serveFirst(leader).then(resolve, reject);
   }
 
-  /** Handles the failure of a shared transaction at this node's leader like that of an own attempt. */
+  /** Handles the error of a shared transaction at this node's leader as its own. */
   failTogether(error: unknown, shared: Timing): void {
     this.release(shared);
     this.#failed(error);

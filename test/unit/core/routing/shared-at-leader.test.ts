@@ -39,7 +39,7 @@ async function startGroup() {
   return { group, service, send, valueAt };
 }
 
-test("the writes of one turn share a version, and each client gets its results and waits", async () => {
+test("the writes of a turn share a version, and each has its own results and waits", async () => {
   const { send, valueAt } = await startGroup();
   const replies = await send([writeOf(put("a")), writeOf(put("b"), put("c", "3"))]);
   const common = { sequence: replies[0]?.sequence, waits: [0, ROUND_MS] };
