@@ -8,6 +8,7 @@ import { type KvError, refusal } from "#base/errors.ts";
 import { INJECTED_BUG } from "../contracts/injected-bug.ts";
 import type { Engine, Recovery } from "../contracts/interfaces/engine.ts";
 import type { Proposer } from "../contracts/interfaces/proposer.ts";
+import type { Operation } from "../contracts/requests/operations.ts";
 import type { SlotUse } from "../contracts/requests/retry-slot.ts";
 import type { Timing } from "../contracts/requests/timing.ts";
 import type {
@@ -34,6 +35,7 @@ import { KeyQueues, type Ticket } from "./key-queues.ts";
 import { MemoryGuard } from "./memory-guard.ts";
 import { Receipts } from "./once/receipts.ts";
 import { SettleRequest } from "./once/settle-request.ts";
+import { readsKey } from "./operations/table.ts";
 import { Polls } from "./polls.ts";
 import { type Request, rejectOrThrow } from "./request.ts";
 import { RoomWaits } from "./room-waits.ts";
@@ -129,6 +131,7 @@ class LeaderEngine implements Engine {
     recovery?: Recovery<TransactionAnswer>,
   ): Promise<TransactionAnswer> {
     const request = new TransactionRequest(transaction, this.#leader, recovery, timing);
+    this.#prefetch(transaction.operations);
     this.#submit(request);
     return request.answer;
   }
@@ -136,6 +139,7 @@ class LeaderEngine implements Engine {
   executeAtOnce(transaction: Transaction, timing: Timing): Promise<TransactionAnswer> | undefined {
     const request = new TransactionRequest(transaction, this.#leader, undefined, timing);
     request.makeImmediate();
+    this.#prefetch(transaction.operations);
     try {
       return this.#runIfReady(request) ? request.answer : undefined;
     } catch (error) {
@@ -214,6 +218,13 @@ class LeaderEngine implements Engine {
     this.#parts.roomWaits.end(error);
     this.#parts.keyOrderWaits.end(error);
     for (const { request } of this.#queues.clear()) request.reject(error());
+  }
+
+  /** Overlaps the cache misses of a pipeline's lookups, which would otherwise come one by one. */
+  #prefetch(operations: readonly Operation[]): void {
+    if (operations.length > 1 && readsKey(operations[0] as Operation)) {
+      this.#leader.replica.prefetchReads(operations);
+    }
   }
 
   #runIfReady(request: Request): boolean {

@@ -116,6 +116,11 @@ export class Replica extends ReplicaReads {
     this.buffer.prefetch(entries);
   }
 
+  /** Like `prefetch`, for keys that are about to be read, which first empties the buffer. */
+  prefetchReads(keyed: readonly Pick<Entry, "key">[]): void {
+    this.data.store.prefetch(keyed);
+  }
+
   /**
    * Merges one entry. Returns true if it was newer than the key's current entry and replaced it.
    *

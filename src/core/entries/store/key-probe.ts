@@ -54,7 +54,7 @@ export class KeyProbe {
     this.hash = mixBits(hash);
   }
 
-  setOf(entry: Entry): void {
+  setOf(entry: Pick<Entry, "key">): void {
     if (entry instanceof PackedEntry) {
       this.setBytes(entry.bytes, entry.keyStart, entry.keyLength);
     } else {
