@@ -137,6 +137,7 @@ class LeaderEngine implements Engine {
   }
 
   executeAtOnce(transaction: Transaction, timing: Timing): Promise<TransactionAnswer> | undefined {
+    if (transaction.operations.some(this.#mayServeWaiter)) return undefined;
     const request = new TransactionRequest(transaction, this.#leader, undefined, timing);
     request.makeImmediate();
     this.#prefetch(transaction.operations);
@@ -145,6 +146,11 @@ class LeaderEngine implements Engine {
     } catch (error) {
       return Promise.reject(error);
     }
+  }
+
+  isBrief(operation: Operation): boolean {
+    if (operation.do !== "call") return !readsKey(operation);
+    return this.#parts.interpreter.isBrief?.(operation) === true;
   }
 
   block(wait: Wait): Waiting {
@@ -260,6 +266,10 @@ class LeaderEngine implements Engine {
     this.#parts.cleanup.tick();
     this.#parts.sweep.tick();
   };
+
+  /** A blocked client is served right after a push, before another client can replace the key. */
+  readonly #mayServeWaiter = (operation: Operation): boolean =>
+    operation.do === "call" && this.#parts.waiters.isAwaited(operation.key);
 
   readonly #isQueued = (key: string): boolean => this.#queues.has(key);
 

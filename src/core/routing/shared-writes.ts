@@ -15,7 +15,7 @@ import {
   type Transaction,
   type TransactionAnswer,
 } from "../contracts/requests/transaction.ts";
-import { mayWrite, readsKey } from "../engine/operations/table.ts";
+import { mayWrite } from "../engine/operations/table.ts";
 import type { GroupLeader } from "../replication/leader/group-leader.ts";
 import { type LeaderCall, RoutedRequest } from "./routed-request.ts";
 import type { Router } from "./router.ts";
@@ -68,7 +68,7 @@ export class SharedWrites {
   /** Returns undefined if the transaction must be routed in the usual way. */
   add(partition: number, transaction: Transaction, timing: Timing | undefined) {
     const leader = this.#router.parts.node.groups.get(partition)?.leader;
-    if (!mayShare(transaction, leader !== undefined)) return;
+    if (!mayShare(transaction, leader)) return;
     const request = new RoutedRequest(this.#router, partition, this.#execute, transaction);
     const answer = request.hold(timing, leader);
     if (answer === undefined) return;
@@ -201,24 +201,25 @@ function divide(answer: TransactionAnswer, members: readonly Member[], timing?: 
 }
 
 /**
- * Whether the transaction is a small Redis write. At its leader, it must read nothing, so that it
- * is cheap and waits for no commit. Elsewhere it must have no `get`, which may return a large
- * string that the leader omits when it records the reply for retries.
+ * Whether the transaction is a small Redis write. At its leader, it must be brief. Elsewhere it
+ * must have no `get`, which may return a large string that the leader omits when it records the
+ * reply for retries.
  */
-function mayShare(transaction: Transaction, isAtLeader: boolean): boolean {
+function mayShare(transaction: Transaction, leader: GroupLeader | undefined): boolean {
   const { conditions, operations, unversioned, once, bytesMax, client } = transaction;
   if (!unversioned || once || client || bytesMax === undefined || conditions.length > 0)
     return false;
   if (operations.length === 0 || operations.length > SMALL.operations) return false;
-  if (isAtLeader ? operations.some(readsKey) : !operations.some(mayWrite)) return false;
+  if (leader === undefined && !operations.some(mayWrite)) return false;
   let bytes = 0;
   for (const it of operations) {
     if (it.key === "" || it.do === "get" || it.do === "load") return false;
+    if (leader?.engine.isBrief(it) === false) return false;
     if (it.do !== "call") bytes += it.key.length + ("value" in it ? it.value.length : 0);
     else if (it.script?.sendsSource) return false;
     else for (const arg of it.args) bytes += arg.length;
   }
-  return bytes <= (isAtLeader ? SMALL.bytesHere : SMALL.bytesForwarded);
+  return bytes <= (leader ? SMALL.bytesHere : SMALL.bytesForwarded);
 }
 
 /**

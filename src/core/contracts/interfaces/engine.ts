@@ -3,6 +3,7 @@
 import type { KvError } from "#base/errors.ts";
 import type { ReadEntry } from "../../entries/formats/reading.ts";
 import type { Evictor } from "../api/memory.ts";
+import type { Operation } from "../requests/operations.ts";
 import type { SlotUse } from "../requests/retry-slot.ts";
 import type { Timing } from "../requests/timing.ts";
 import type {
@@ -37,6 +38,8 @@ export interface Engine {
    * if the transaction would have to wait before it runs, or would be refused.
    */
   executeAtOnce(transaction: Transaction, timing: Timing): Promise<TransactionAnswer> | undefined;
+  /** Whether the operation is cheap enough for `executeAtOnce`, whose time nothing accounts for. */
+  isBrief(operation: Operation): boolean;
   /**
    * Runs a blocking command such as BLPOP. The command fails like `execute`, and does not make the
    * engine `busy` while it is blocked.

@@ -39,6 +39,10 @@ export class Waiters implements WaitLists {
     return [...this.#lists.keys()];
   }
 
+  isAwaited(key: string): boolean {
+    return this.#lists.has(key);
+  }
+
   start(wait: Wait): Waiting {
     const request = new WaitRequest(wait, this.#leader, this);
     const { attempt } = wait;

@@ -9,7 +9,7 @@ import type { Interpreter } from "#core/engine/interpreter.ts";
 import type { Interpreted, View } from "#core/engine/view.ts";
 import { LISTING_SCRIPT } from "../commands/keys/multi-listing.ts";
 import { CALL_MARKS } from "../commands/scripting/functions.ts";
-import { commandOf } from "../commands/table/table.ts";
+import { commandOf, lookUp } from "../commands/table/table.ts";
 import { findFunction, sourceOf } from "../functions/stored-libraries.ts";
 import { BudgetExceeded, type Run, type Script } from "../lua/run.ts";
 import { runningMs } from "../lua/running-time.ts";
@@ -36,9 +36,23 @@ export function createInterpreter(parts: InterpreterParts): Interpreter {
     ran(operations, spentMs) {
       if (spentMs > SLICE_MS) parts.server.clock.scheduler.ran(kindOf(operations), spentMs);
     },
+    isBrief,
     ended: () => parts.server.scripts.variables.resetAll(),
     run: (call, view) => (call.script ? runScript : evaluate)(call, view, parts),
   };
+}
+
+const BRIEF_ARGUMENTS_MAX = 32;
+
+/**
+ * Brief calls add a few members. A fast command that removes members may take long, as a pop with a
+ * large count does, and so may an XADD with options, which can trim.
+ */
+function isBrief({ script, args }: RedisCall): boolean {
+  if (script !== undefined || args.length > BRIEF_ARGUMENTS_MAX) return false;
+  const command = lookUp(args);
+  if (!command?.fast || command.removes || command.needs !== "write") return false;
+  return command.typed !== "XADD" || args[2] === "*";
 }
 
 function evaluate(call: RedisCall, view: View, { server }: InterpreterParts): Interpreted {

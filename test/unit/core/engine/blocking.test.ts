@@ -3,6 +3,7 @@
 import { expect, test } from "bun:test";
 import { refusal } from "#base/errors.ts";
 import type { RedisCall } from "#core/contracts/requests/operations.ts";
+import { Timing } from "#core/contracts/requests/timing.ts";
 import type { Attempt, Wait } from "#core/contracts/requests/wait.ts";
 import type { Interpreter } from "#core/engine/interpreter.ts";
 import { REMEMBERED_MS, REMEMBERED_MS_MIN } from "#core/engine/once/retention.ts";
@@ -91,6 +92,18 @@ test("a waiter is served in the batch of the push, and answered when that commit
   expect(await stateOf(reply)).toBe(PENDING);
   leader.commit();
   expect([await reply, leader.batches.length]).toEqual([encode("jobs a"), 1]);
+});
+
+test("a push for a waiter shares no transaction with other clients' writes", async () => {
+  const leader = new Leader();
+  const share = (key: string) => {
+    const operations = [callFor(`RPUSH ${key} a`), { do: "put", key, value: "1" } as const];
+    const all = { conditions: [], operations, unversioned: true };
+    return leader.engine.executeAtOnce(all, new Timing());
+  };
+  leader.block("BLPOP jobs 0");
+  expect([share("jobs"), leader.batches.length]).toEqual([undefined, 0]);
+  expect((await leader.finish(share("other")!)).results[0]?.value).toBe(":1\r\n");
 });
 
 test("a wait is reported as blocked only once it has found nothing", () => {

@@ -8,10 +8,14 @@ import type { Operation } from "#core/contracts/requests/operations.ts";
 import type { Origin } from "#core/contracts/requests/origin.ts";
 import { Timing } from "#core/contracts/requests/timing.ts";
 import type { Transaction } from "#core/contracts/requests/transaction.ts";
+import type { Interpreter } from "#core/engine/interpreter.ts";
 import { createForwardingService } from "#core/routing/group/service.ts";
-import { startMemoryCluster } from "../../../support/in-process/memory-cluster.ts";
+import { createInterpreter } from "#server/redis/interpreter/interpreter.ts";
+import { MemoryCluster } from "../../../support/in-process/memory-cluster.ts";
+import { operationsOf, redisServer } from "../engine/redis-leader.ts";
 
 const ROUND_MS = 50;
+const server = redisServer();
 const put = (key: string, value = "1"): Operation => ({ do: "put", key, value });
 const writeOf = (...operations: Operation[]): Transaction => {
   return { conditions: [], operations, unversioned: true, bytesMax: 100_000 };
@@ -19,7 +23,10 @@ const writeOf = (...operations: Operation[]): Transaction => {
 
 async function startGroup() {
   const delays = { minDelayMs: ROUND_MS, maxDelayMs: ROUND_MS };
-  const group = await startMemoryCluster({ followers: 1, writeQuorum: 1, ...delays });
+  const group = new MemoryCluster({ followers: 1, writeQuorum: 1, ...delays });
+  const { run, isBrief } = createInterpreter({ server });
+  group.leader.interpreter = { run, isBrief } as Interpreter;
+  await group.start();
   const parts = { forward: {} as LeaderForward, clock: group.clock };
   const service = createForwardingService(group.leader.node, parts);
   /** Sends the writes in one turn. A reply has the keys of its results, or else an error's code. */
@@ -48,6 +55,28 @@ test("the writes of a turn share a version, and each has its own results and wai
     { reply: "b+c", ...common },
   ]);
   expect(["a", "b", "c"].map(valueAt)).toEqual(["1", "1", "3"]);
+});
+
+test("brief commands are shared, and an error of one is only its own reply", async () => {
+  const { group, service } = await startGroup();
+  const lines = ["HSET h f v", "RPUSH h a", "RPUSH l a", "RPUSH l b", "ZADD z 1 m"];
+  const writes = lines.map((line) => service.execute(writeOf(...operationsOf(line, server))));
+  const answers = await group.outcome(Promise.all(writes));
+  const replies = answers.map(({ results }) => results[0]?.value?.split(/\s/)[0]);
+  expect(replies).toEqual([":1", "-WRONGTYPE", ":1", ":2", ":1"]);
+  expect(new Set(answers.map(({ version }) => version?.sequence)).size).toBe(1);
+});
+
+test.each([
+  "LPOP l 1000",
+  "INCR n",
+  "XADD x MAXLEN 0 * f v",
+  "SINTERSTORE s a b",
+  `SADD s${" m".repeat(40)}`,
+])("a command that may take long has its own transaction: %s", async (line) => {
+  const { send } = await startGroup();
+  const [first, second] = await send([writeOf(...operationsOf(line, server)), writeOf(put("k"))]);
+  expect(first?.sequence).not.toBe(second?.sequence as number);
 });
 
 test("a transaction has at most 40 operations", async () => {

@@ -132,9 +132,9 @@ test.each<[string, Partial<Transaction>, object?]>([
   ["has many operations", { operations: [..."abcdefghi"].map((key) => put(key)) }],
   ["returns a value", { operations: [put("a"), { do: "get", key: "a" }] }],
   [
-    "reads a key at its leader",
-    { operations: [{ do: "add", key: "a", by: 1 }] },
-    { groups: new Map([[0, { leader: {} }]]) },
+    "is not brief at its leader",
+    {},
+    { groups: new Map([[0, { leader: { engine: { isBrief: () => false } } }]]) },
   ],
 ])("a write that %s is routed as usual", (_what, change, node = {}) => {
   const { shared } = setUp(node);
