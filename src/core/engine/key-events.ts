@@ -148,7 +148,7 @@ export class KeyEvents {
   written(writes: ByKey<Write>, events: RequestEvents | undefined): void {
     this.#hold(events, this.#leader.sequence + 1);
     const flags = writes.get(EVENT_FLAGS_KEY)?.value;
-    if (flags !== undefined) this.#use(flags);
+    if (flags !== undefined) this.#use(flags.toString());
   }
 
   /**

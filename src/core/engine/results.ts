@@ -31,7 +31,10 @@ export function failed(key: string, failure: Failure): DraftResult {
 }
 
 /** The version and TTL of a key, without its value. */
-export function described({ key, clientVersion, expiresAtMs }: Item, view: View): DraftResult {
+export function described(
+  { key, clientVersion, expiresAtMs }: Omit<Item, "value">,
+  view: View,
+): DraftResult {
   const result = absent(key);
   result.version = clientVersion ?? OWN_VERSION;
   if (expiresAtMs !== undefined) result.ttlMs = Math.max(0, expiresAtMs - view.clockMs);

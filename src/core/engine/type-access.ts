@@ -8,7 +8,7 @@ import type { ReadSource } from "../contracts/interfaces/proposer.ts";
 import { chunkSize } from "../entries/collections/member-chunks.ts";
 import type { CollectionMember } from "../entries/collections/member-entry.ts";
 import { CHUNK_BYTES } from "../entries/formats/chunks.ts";
-import type { EntryHeader, Write } from "../entries/formats/entry.ts";
+import type { DecodedWrite, EntryHeader, Write } from "../entries/formats/entry.ts";
 import { DecodedMetadata } from "./collections/decoded-metadata.ts";
 import type { MemberOrder } from "./collections/member-order.ts";
 import type { PendingMembers } from "./collections/pending-members.ts";
@@ -18,7 +18,7 @@ import type { Work } from "./work.ts";
 /** What this file needs of a View, which it can't import. */
 interface RequestView {
   readonly work: Work;
-  written(key: string): Write | undefined;
+  written(key: string): DecodedWrite | undefined;
 }
 
 /** The state that the requests of one batch share. */
@@ -68,7 +68,7 @@ export class TypeAccess<View extends RequestView> {
     return this.#batch.pending.orderOf(prefix, this.#source.replica.collections);
   }
 
-  getMember(key: string): Write | undefined {
+  getMember(key: string): DecodedWrite | undefined {
     return this.#view.written(key) ?? this.#source.replica.get(key);
   }
 

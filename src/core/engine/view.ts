@@ -4,6 +4,7 @@
  * write takes effect until the whole request has succeeded, and they can use only checked keys.
  */
 
+import type { StringOrBytes } from "#base/encoding/received-bytes.ts";
 import { type TextBytes, utf8Length } from "#base/encoding/utf8.ts";
 import { type KvError, refusal } from "#base/errors.ts";
 import { INJECTED_BUG } from "../contracts/injected-bug.ts";
@@ -15,6 +16,7 @@ import { FLUSH_KEY, FlushMarks } from "../entries/flush-marks.ts";
 import { type BodyBytes, valueBytesIn } from "../entries/formats/body.ts";
 import { type ChunkSource, withChunksJoined } from "../entries/formats/chunks.ts";
 import {
+  type DecodedWrite,
   type Entry,
   type EntryHeader,
   versionOf,
@@ -22,7 +24,7 @@ import {
   type Write,
 } from "../entries/formats/entry.ts";
 import type { Piece } from "../entries/formats/json-string.ts";
-import type { PresentValue } from "../entries/formats/value.ts";
+import type { NewValue } from "../entries/formats/value.ts";
 import { databaseOf } from "../entries/keys/databases.ts";
 import { isInternal } from "../entries/keys/internal-keys.ts";
 import type { Replica } from "../entries/replica.ts";
@@ -34,6 +36,7 @@ import type { Draft } from "./draft.ts";
 import type { EventSink, RequestEvents } from "./key-events.ts";
 import { KeyListing } from "./key-listing.ts";
 import { noBatch, type OpenBatch, type Trace } from "./open-batch.ts";
+import { ReceivedWrite } from "./received-write.ts";
 import { RequestTime } from "./request-time.ts";
 import { TypeAccess, type ViewWriter } from "./type-access.ts";
 import { UndeclaredKeys } from "./undeclared-keys.ts";
@@ -264,7 +267,7 @@ export class View extends RequestTime {
     if (this.#listing !== undefined) return this.#listing;
     const writes = this.#writes.items.concat(this.#earlier?.items ?? []);
     const lister = {
-      written: (key: string) => this.#written(key),
+      written: (key: string) => this.#lastWrite(key),
       discover: (key: string) => this.#undeclaredKeys().addListed(key),
     };
     this.#listing = new KeyListing(lister, this.source, writes);
@@ -288,25 +291,30 @@ export class View extends RequestTime {
   }
 
   /** Returns undefined for a tombstone or a key that has expired. */
-  live(stored: Write | undefined): Item | undefined {
+  live(stored: DecodedWrite | undefined): Item | undefined {
     if (!(stored instanceof DecodedMetadata) && stored?.value === undefined) return undefined;
     const { expiresAtMs } = stored;
     return expiresAtMs !== undefined && expiresAtMs <= this.clockMs ? undefined : (stored as Item);
   }
 
   /** Sets the key's value. It gets the batch's version. */
-  put(key: string, { value, type }: PresentValue, expiresAtMs?: number): Item {
+  put<Stored extends StringOrBytes>(
+    key: string,
+    { value, type }: NewValue & { readonly value: Stored },
+    expiresAtMs?: number,
+  ): Omit<Item, "value"> & { readonly value: Stored } {
     const item = { key, value, type, expiresAtMs, clientVersion: undefined };
-    this.work.wrote("keys", this.#write(item), key.length + value.length);
+    const write = typeof value === "string" ? item : new ReceivedWrite(item, value);
+    this.work.wrote("keys", this.#write(write), key.length + value.length);
     this.touch(item);
     this.work.stored();
     return item;
   }
 
   /** Counts a value that was read or written. */
-  touch({ value, type }: PresentValue): void {
+  touch({ value, type }: NewValue): void {
     const isMeasured = type === undefined && value.length > MEASURED_ABOVE;
-    this.work.touched(isMeasured ? utf8Length(value) : value.length);
+    this.work.touched(isMeasured ? utf8Length(value.toString()) : value.length);
   }
 
   delete(key: string): void {
@@ -405,7 +413,7 @@ export class View extends RequestTime {
   }
 
   /** What this request or an earlier one of its batch has written. */
-  written(key: string): Write | undefined {
+  written(key: string): DecodedWrite | undefined {
     this.checked.check(key);
     return this.#written(key);
   }
@@ -416,7 +424,13 @@ export class View extends RequestTime {
     return replica;
   }
 
-  #written(key: string): Write | undefined {
+  #written(key: string): DecodedWrite | undefined {
+    const write = this.#lastWrite(key);
+    return write instanceof ReceivedWrite ? write.decoded() : (write as DecodedWrite | undefined);
+  }
+
+  /** Like `#written`, but decodes no value. */
+  #lastWrite(key: string): Write | undefined {
     return this.#writes.get(key) ?? this.#earlier?.get(key);
   }
 
@@ -453,7 +467,7 @@ export class View extends RequestTime {
     const { replica } = this.source;
     if (replica.expiringKeys === 0 && this.events === undefined) return false;
     if (isInternal(key)) return false;
-    const written = this.#written(key);
+    const written = this.#lastWrite(key);
     const expiresAtMs = written ? written.expiresAtMs : replica.expiryOf(key);
     return expiresAtMs !== undefined && expiresAtMs <= this.clockMs;
   }
@@ -464,7 +478,7 @@ export class View extends RequestTime {
     this.events?.add("x expired", key);
   }
 
-  #committed(key: string): Write | undefined {
+  #committed(key: string): DecodedWrite | undefined {
     const known = this.#read?.get(key);
     if (known !== undefined) return known;
     const read = this.#asRead(this.#keys.get(key));

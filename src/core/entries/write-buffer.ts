@@ -6,7 +6,7 @@
  * after that turn's messages are sent and before the next read. The messages thus do not wait for
  * the store, and the store's code and data are loaded into the CPU cache only once.
  */
-import type { Entry } from "./formats/entry.ts";
+import { type Entry, ReceivedEntry } from "./formats/entry.ts";
 import { entrySizeOf } from "./formats/packed-entry.ts";
 import { IndexedStore } from "./indexed-store.ts";
 
@@ -42,7 +42,8 @@ export class WriteBuffer {
   add(entry: Entry): void {
     this.#entries.push(entry);
     this.#bytes += ENTRY_BYTES + entrySizeOf(entry);
-    if (this.#bytes >= FULL_BYTES) this.moveToStore();
+    // A received value is in the CPU cache now, and may be freed before this buffer is emptied.
+    if (this.#bytes >= FULL_BYTES || entry instanceof ReceivedEntry) this.moveToStore();
   }
 
   /**

@@ -78,7 +78,14 @@ export class History {
       const sequence = propose(writes, waiter);
       for (const { key, value } of writes) {
         if (!isClientKey(key)) continue;
-        this.applied.push({ key, value, partition, epoch, sequence, at: this.stamp() });
+        this.applied.push({
+          key,
+          value: value?.toString(),
+          partition,
+          epoch,
+          sequence,
+          at: this.stamp(),
+        });
       }
       return sequence;
     };

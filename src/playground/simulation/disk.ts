@@ -12,7 +12,7 @@ import {
   type StoredGroup,
 } from "#core/contracts/interfaces/storage.ts";
 import type { GroupRecord } from "#core/contracts/protocol/group-record.ts";
-import type { Entry } from "#core/entries/formats/entry.ts";
+import { type Entry, keep } from "#core/entries/formats/entry.ts";
 import { compareVersions } from "#core/entries/formats/version.ts";
 import { type ProcessGate, ProcessKilled } from "./process-gate.ts";
 
@@ -96,6 +96,7 @@ export class Disk {
         kept.current.delete(key);
       }
       for (const entry of change.entries ?? []) {
+        keep(entry);
         kept.current.set(entry.key, entry);
       }
       kept.record = change.record ?? kept.record;

@@ -13,7 +13,7 @@ import {
   type StreamHistory,
 } from "#core/entries/collections/stream-entry.ts";
 import { withChunksJoined } from "#core/entries/formats/chunks.ts";
-import type { Write } from "#core/entries/formats/entry.ts";
+import type { DecodedWrite, Write } from "#core/entries/formats/entry.ts";
 import { bytesOf, isCollection } from "#core/entries/formats/value.ts";
 import { clientKey, databaseOf } from "#core/entries/keys/databases.ts";
 import type { Replica } from "#core/entries/replica.ts";
@@ -35,7 +35,7 @@ type Source =
  */
 export function* storedRecords(
   replica: Source,
-  entry: Write,
+  entry: DecodedWrite,
   originMs: number,
 ): Generator<StringRecord | MembersRecord> {
   const db = databaseOf(entry.key);

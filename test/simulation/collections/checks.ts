@@ -55,7 +55,7 @@ export class CollectionChecks {
       const sequence = propose(writes, waiter);
       if (!leader.partition) this.loss.proposed(leader, writes);
       for (const { key, value = "" } of writes) {
-        if (value.length > CHUNKED_ABOVE) this.#written.add(textOfString(key, value));
+        if (value.length > CHUNKED_ABOVE) this.#written.add(textOfString(key, String(value)));
         if (this.keys.includes(key)) this.#record(leader, key);
       }
       return sequence;
@@ -74,7 +74,7 @@ export class CollectionChecks {
     const old = type === "hash" ? leader.replica.get(key) : undefined;
     if (old?.type !== "hash" || leader.isCommitted(old.sequence)) return;
     const { id, earliestMs, extra } = parseMetadata(old.value as string);
-    if (!value.startsWith(id) || (earliestMs === undefined && extra !== TTL_MARK)) return;
+    if (!String(value).startsWith(id) || (earliestMs === undefined && extra !== TTL_MARK)) return;
     this.#broken("collection", `the hash ${key} changes before its last write commits`, key);
   }
 

@@ -11,6 +11,7 @@ import { mayWrite } from "#core/engine/operations/table.ts";
 import { formatVersion } from "#core/entries/formats/version.ts";
 import { createStream } from "#playground/simulation/draw.ts";
 import type { SimulatedProcess } from "#playground/simulation/group-machine.ts";
+import { decoded } from "../../support/data/decoded.ts";
 import { between, pick, untilNextMs } from "../draw.ts";
 import { callNode, isClientError } from "../world/node-call.ts";
 import type { World } from "../world/world.ts";
@@ -157,7 +158,7 @@ export class HotKeyClients {
       // A value that the request wrote itself and then replaced never had a version.
       const isReplaced = written.has(key) && operations.slice(index + 1).some(isOn(key));
       if (!unversioned && version !== null && !isReplaced && operation.do !== "append") {
-        const value = valueText(operation.do === "put" ? operation : result);
+        const value = valueText(operation.do === "put" ? decoded(operation) : result);
         this.#told(key, formatVersion(version), value);
       }
       return resultText(operation, result);
@@ -179,7 +180,7 @@ export class HotKeyClients {
   #told(key: string, version: string, value: string): void {
     this.#versions.set(key, version);
     const name = `${key} ${version}`;
-    const stored = this.#world.proposals.writesOf(key, version).map(valueText);
+    const stored = this.#world.proposals.writesOf(key, version).map(decoded).map(valueText);
     const toldBefore = this.#values.get(name) ?? value;
     this.#values.set(name, value);
     if (toldBefore !== value || !stored.includes(value)) {

@@ -1,6 +1,8 @@
 /** What the operations of the hot-key clients do to one key. Counters are exact `bigint`s. */
+
 import type { Operation, OperationResult } from "#core/contracts/requests/operations.ts";
 import { bytesOf, type PresentValue, toJson, type Value } from "#core/entries/formats/value.ts";
+import { decoded } from "../../support/data/decoded.ts";
 
 /** Undefined if the key is absent. */
 export type Held = (PresentValue & { readonly hasTtl: boolean }) | undefined;
@@ -20,7 +22,7 @@ export function applyOperation(operation: Operation, held: Held): Effect {
     case "delete":
       return { held: undefined, result: held === undefined ? "absent" : "deleted" };
     case "put": {
-      const { value, type, ttlMs, keepsTtl } = operation;
+      const { value, type, ttlMs, keepsTtl } = decoded(operation);
       const after = { value, type, hasTtl: keepsTtl ? hasTtl : ttlMs !== undefined };
       return { held: after, result: withTtl("stored", after.hasTtl) };
     }

@@ -73,7 +73,7 @@ export class LossChecks {
     if (epoch > (this.#struck?.epoch ?? epoch)) return;
     for (const { key, value } of writes) {
       if (value === undefined || !isMemberKey(key)) continue;
-      this.#elements?.recordMembers({ key, value, epoch, sequence });
+      this.#elements?.recordMembers({ key, value: value?.toString(), epoch, sequence });
     }
   }
 

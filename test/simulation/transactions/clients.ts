@@ -165,8 +165,8 @@ export class TransactionClients {
     const { operations } = request;
     const [first] = operations;
     if (isPlain && first?.do === "put") {
-      const { entry } = await putAt(service, first.key, first.value);
-      return { results: [first.value], version: formatVersion(entry) };
+      const { entry } = await putAt(service, first.key, String(first.value));
+      return { results: [String(first.value)], version: formatVersion(entry) };
     }
     if (isPlain && first?.do === "delete") {
       await deleteAt(service, first.key);
@@ -383,5 +383,5 @@ export class TransactionClients {
 
 /** The result of a put has only the version, so this takes its value from the request. */
 function withPutValues(values: readonly (string | undefined)[], operations: readonly Operation[]) {
-  return operations.map((each, index) => (each.do === "put" ? each.value : values[index]));
+  return operations.map((each, index) => (each.do === "put" ? String(each.value) : values[index]));
 }

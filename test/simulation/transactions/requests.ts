@@ -74,7 +74,7 @@ function applied(state: Values, operation: Operation): Values {
   const { key } = operation;
   switch (operation.do) {
     case "put":
-      return { ...state, [key]: operation.value };
+      return { ...state, [key]: String(operation.value) };
     case "add":
       return { ...state, [key]: String(Number(state[key] ?? 0) + operation.by) };
     case "delete": {

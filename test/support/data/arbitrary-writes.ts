@@ -1,6 +1,6 @@
 /** Writes of every type, with and without the optional fields of the header. */
 import * as fc from "fast-check";
-import type { Write } from "#core/entries/formats/entry.ts";
+import type { DecodedWrite } from "#core/entries/formats/entry.ts";
 import type { PresentValue } from "#core/entries/formats/value.ts";
 
 const byteString = fc
@@ -24,7 +24,7 @@ const header = fc.record({
 });
 
 /** A write without its key. */
-export const arbitraryBody: fc.Arbitrary<Omit<Write, "key">> = fc.oneof(
+export const arbitraryBody: fc.Arbitrary<Omit<DecodedWrite, "key">> = fc.oneof(
   { weight: 1, arbitrary: fc.constant({ value: undefined }) },
   { weight: 5, arbitrary: fc.tuple(arbitraryValue, header).map(([a, b]) => ({ ...a, ...b })) },
 );

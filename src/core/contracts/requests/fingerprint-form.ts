@@ -18,8 +18,9 @@ export function toFingerprintForm(operation: Operation): FingerprintForm {
   const { key } = operation;
   switch (operation.do) {
     case "put": {
-      const { ttlMs, keepsTtl } = operation;
-      return { do: "put", key, ...toJson(operation), ttlMs, keepsTtl: keepsTtl || undefined };
+      const { value, type, ttlMs, keepsTtl } = operation;
+      const json = toJson({ value: value.toString(), type });
+      return { do: "put", key, ...json, ttlMs, keepsTtl: keepsTtl || undefined };
     }
     case "append":
       return { do: "append", key, ...toJson(operation), bytesMax: operation.bytesMax };

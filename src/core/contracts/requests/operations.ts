@@ -5,7 +5,7 @@
 import type { CollectionType } from "#base/keyspace/collection-types.ts";
 import type { CollectionMember } from "../../entries/collections/member-entry.ts";
 import type { LoadedHistory } from "../../entries/collections/stream-history.ts";
-import type { PresentValue, Value } from "../../entries/formats/value.ts";
+import type { NewValue, PresentValue, Value } from "../../entries/formats/value.ts";
 import type { Version } from "../../entries/formats/version.ts";
 
 /** One step of a transaction. Steps apply in order, and a key may occur more than once. */
@@ -55,7 +55,7 @@ export type KeyOperation =
   /** Tests the key's state. If the test fails, it and the next `guards` operations are skipped. */
   | ({ readonly do: "test"; readonly guards: number } & KeyTest);
 
-export interface Put extends PresentValue {
+export interface Put extends NewValue {
   readonly do: "put";
   readonly key: string;
   readonly ttlMs?: TimeToLive | undefined;

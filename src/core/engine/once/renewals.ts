@@ -5,7 +5,7 @@
  */
 import type { Transaction } from "../../contracts/requests/transaction.ts";
 import { CHUNK_BYTES, withChunksJoined } from "../../entries/formats/chunks.ts";
-import type { Write } from "../../entries/formats/entry.ts";
+import type { EntryHeader } from "../../entries/formats/entry.ts";
 import { compareVersions } from "../../entries/formats/version.ts";
 import type { DraftResult } from "../results.ts";
 import type { View } from "../view.ts";
@@ -50,7 +50,7 @@ function showsValue({ operations, unversioned }: Transaction, at: number): boole
 }
 
 /** The metadata of the result's key, if that has the same version and is in chunks. */
-function chunksOf({ key, version }: DraftResult, view: View): Write | undefined {
+function chunksOf({ key, version }: DraftResult, view: View): EntryHeader | undefined {
   view.checked.reset(key);
   const stored = version === null ? undefined : view.header(key);
   const own = stored?.type === "chunks" && stored.clientVersion;

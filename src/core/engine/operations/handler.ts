@@ -1,6 +1,7 @@
 /** What the engine defines for each operation, and the codecs that they share. */
 
 import { type Codec, FrameError, oneOf } from "#base/encoding/codec.ts";
+import { ReceivedBytes, UNDECODED_ABOVE } from "#base/encoding/received-bytes.ts";
 import { KvError } from "#base/errors.ts";
 import { COLLECTION_TYPES } from "#base/keyspace/collection-types.ts";
 import { checkStoredKey } from "../../contracts/requests/keys.ts";
@@ -9,7 +10,7 @@ import {
   type Operation,
   type TimeToLive,
 } from "../../contracts/requests/operations.ts";
-import type { PresentValue } from "../../entries/formats/value.ts";
+import type { NewValue, PresentValue } from "../../entries/formats/value.ts";
 import type { DraftResult } from "../results.ts";
 import type { View } from "../view.ts";
 
@@ -76,5 +77,26 @@ export const VALUE: Codec<PresentValue> = {
   read(from) {
     const type = VALUE_TYPE.read(from);
     return { value: type === undefined ? from.text() : from.byteString(), type };
+  },
+};
+
+/** Encodes like VALUE, but large bytes are never turned into a string. */
+export const NEW_VALUE: Codec<NewValue> = {
+  write(to, { value, type }) {
+    if (typeof value === "string") return VALUE.write(to, { value, type });
+    VALUE_TYPE.write(to, type);
+    const start = to.open(value.length);
+    to.close(value.writeTo(to.bytes, start));
+  },
+  read(from) {
+    const type = VALUE_TYPE.read(from);
+    if (type === undefined) return { value: from.text(), type };
+    const length = from.uint32();
+    const start = from.skip(length);
+    const value =
+      length > UNDECODED_ABOVE
+        ? ReceivedBytes.within(from.bytes, start, start + length)
+        : from.bytes.latin1Slice(start, start + length);
+    return { value, type };
   },
 };

@@ -7,7 +7,7 @@ import { bytesOf, isCollection, sliceOf } from "../../entries/formats/value.ts";
 import { absent, described, failed, shown } from "../results.ts";
 import { bytesOfItem, StringValue } from "../types/strings.ts";
 import type { Item } from "../view.ts";
-import { type Handlers, KEY, TTL, VALUE } from "./handler.ts";
+import { type Handlers, KEY, NEW_VALUE, TTL, VALUE } from "./handler.ts";
 
 export const STRING_HANDLERS: Handlers<StringOperation> = {
   get: {
@@ -39,13 +39,13 @@ export const STRING_HANDLERS: Handlers<StringOperation> = {
     codec: {
       write(to, put) {
         KEY.write(to, put.key);
-        VALUE.write(to, put);
+        NEW_VALUE.write(to, put);
         TTL.write(to, put.ttlMs);
         to.flag(put.keepsTtl === true);
       },
       read(from) {
         const key = KEY.read(from);
-        const { value, type } = VALUE.read(from);
+        const { value, type } = NEW_VALUE.read(from);
         return { do: "put", key, value, type, ttlMs: TTL.read(from), keepsTtl: from.flag() };
       },
     },

@@ -46,7 +46,8 @@ export function bodyLength({ value, type, expiresAtMs, clientVersion }: Write): 
   if (value === undefined) return FIXED_BYTES;
   const expiry = expiresAtMs === undefined ? 0 : EXPIRY_BYTES;
   const version = clientVersion === undefined ? 0 : VERSION_BYTES;
-  return FIXED_BYTES + expiry + version + (type === undefined ? utf8Length(value) : value.length);
+  const isJson = type === undefined && typeof value === "string";
+  return FIXED_BYTES + expiry + version + (isJson ? utf8Length(value) : value.length);
 }
 
 /** An upper bound for the length of the body, without scanning the value. */
@@ -76,6 +77,7 @@ export function writeBody(write: Write, to: TextBytes, start: number): number {
   to[start] =
     type === undefined ? JSON_TYPE : type === "string" ? STRING_TYPE : TYPES.indexOf(type);
   to[start + 1] = flags;
+  if (typeof value !== "string") return value.writeTo(to, at);
   if (value === "") return at;
   const room = to.length - at;
   return (

@@ -122,7 +122,9 @@ export function withChunksJoined<Stored extends Value>(
 /**
  * Like `withChunksJoined`, but reads no chunks: the value is empty, and `valueBytes` has its size.
  */
-export function headerOf<Stored extends Write>(stored: Stored): Stored & EntryHeader {
+export function headerOf<Stored extends Write>(
+  stored: Stored,
+): Stored & Pick<EntryHeader, "valueBytes"> {
   if (stored.type !== "chunks") return stored;
   const { bytes, extra } = parseMetadata(stored.value as string);
   return { ...stored, value: "", type: typeIn(extra), valueBytes: bytes };

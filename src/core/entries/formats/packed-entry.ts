@@ -20,7 +20,7 @@ import {
   typeAt,
   writeBody,
 } from "./body.ts";
-import type { Entry } from "./entry.ts";
+import { type Entry, ReceivedEntry, toEntry, type Write } from "./entry.ts";
 import type { ValueType } from "./value.ts";
 import type { Version } from "./version.ts";
 
@@ -71,7 +71,11 @@ export class PackedEntry implements Entry, PackedBytes {
   }
 }
 
+/** Returns the entry in a form that refers to no message or request. */
 export function unpacked(entry: Entry): Entry {
+  if (entry instanceof ReceivedEntry) {
+    return toEntry({ ...entry.write, value: entry.value }, entry.epoch, entry.sequence);
+  }
   return entry instanceof PackedEntry ? entryOfBody(entry, entry.key, entry) : entry;
 }
 
@@ -79,14 +83,14 @@ export function unpacked(entry: Entry): Entry {
 export function isTombstone(entry: Entry): boolean {
   return entry instanceof PackedEntry
     ? entry.bytes[entry.bodyStart] === TOMBSTONE_TYPE
-    : entry.value === undefined;
+    : writeOf(entry).value === undefined;
 }
 
 /** The approximate size of the key and value in bytes, without decoding them. */
 export function entrySizeOf(entry: Entry): number {
   return entry instanceof PackedEntry
     ? entry.keyLength + entry.bodyEnd - entry.bodyStart
-    : entry.key.length + (entry.value?.length ?? 0);
+    : entry.key.length + (writeOf(entry).value?.length ?? 0);
 }
 
 /**
@@ -99,17 +103,25 @@ export function weightOf(entry: Entry): number {
 
 /** Like `bodyLength`, without decoding a packed entry. */
 export function bodyLengthOf(entry: Entry): number {
-  return entry instanceof PackedEntry ? entry.bodyEnd - entry.bodyStart : bodyLength(entry);
+  return entry instanceof PackedEntry
+    ? entry.bodyEnd - entry.bodyStart
+    : bodyLength(writeOf(entry));
 }
 
 /** Like `bodyLengthMax`, without decoding a packed entry. */
 export function bodyLengthMaxOf(entry: Entry): number {
-  return entry instanceof PackedEntry ? entry.bodyEnd - entry.bodyStart : bodyLengthMax(entry);
+  return entry instanceof PackedEntry
+    ? entry.bodyEnd - entry.bodyStart
+    : bodyLengthMax(writeOf(entry));
 }
 
 /** Like `writeBody`, without decoding a packed entry. */
 export function writeBodyOf(entry: Entry, to: TextBytes, start: number): number {
   return entry instanceof PackedEntry
     ? start + entry.bytes.copy(to, start, entry.bodyStart, entry.bodyEnd)
-    : writeBody(entry, to, start);
+    : writeBody(writeOf(entry), to, start);
+}
+
+function writeOf(entry: Entry): Write {
+  return entry instanceof ReceivedEntry ? entry.write : entry;
 }

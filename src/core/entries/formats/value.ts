@@ -12,6 +12,7 @@
  * string as those bytes, and creates one much faster than a buffer.
  */
 
+import type { StringOrBytes } from "#base/encoding/received-bytes.ts";
 import { holdsUtf8, type TextBytes, toByteString, utf8Length } from "#base/encoding/utf8.ts";
 import { hasManyControls, type JsonValue, textIn, unquoted } from "#base/encoding/value-bytes.ts";
 import type { CollectionType } from "#base/keyspace/collection-types.ts";
@@ -56,6 +57,12 @@ export interface PresentValue extends Value {
   readonly value: string;
 }
 
+/** A value on its way into the store. Only a `string` or `bytes` may be undecoded. */
+export interface NewValue {
+  readonly value: StringOrBytes;
+  readonly type?: ValueType | undefined;
+}
+
 /** What HTTP shows of a collection in place of its metadata. Undefined for other values. */
 export function summaryOf({ value = "", type }: Partial<Value>) {
   return isCollection(type) ? { type, size: parseMetadata(value).size } : undefined;
@@ -90,16 +97,17 @@ export function bytesOf({ value = "", type }: Partial<Value>): string {
   return type === undefined ? toByteString(unquoted(value)) : value;
 }
 
-/** Whether HTTP shows the value as JSON rather than as base64. */
-export function isText({ value = "", type }: Value): boolean {
+/** Whether HTTP is known to show the value as JSON rather than as base64. */
+export function isText({ value = "", type }: Value | NewValue): boolean {
   if (type !== "string") return type === undefined;
+  if (typeof value !== "string") return false;
   // Every plain SET calls this function, so it checks the bytes without decoding them.
   return holdsUtf8(value) && !hasManyControls(value);
 }
 
 /** The size that MAX_VALUE_BYTES limits: that of the value as Redis shows it. */
-export function sizeOf({ value, type }: PresentValue): number {
-  if (type !== undefined) return value.length;
+export function sizeOf({ value, type }: NewValue): number {
+  if (type !== undefined || typeof value !== "string") return value.length;
   const text = unquoted(value);
   // A lone surrogate has no UTF-8 form, so measure the JSON text, which has it as an escape.
   return utf8Length(text.isWellFormed() ? text : value);

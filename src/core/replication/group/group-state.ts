@@ -19,6 +19,7 @@ import {
 } from "../../contracts/protocol/group-record.ts";
 import type { ReportUsageMessage } from "../../contracts/protocol/messages.ts";
 import type { VoteState } from "../../contracts/protocol/replica-state.ts";
+import { release } from "../../entries/formats/entry.ts";
 import {
   QUORUM_KEY,
   type QuorumState,
@@ -467,7 +468,7 @@ export class GroupState {
       // have to do all the postponed maintenance in one long pause.
       const urgent = this.leader === undefined && !core.synced && this.assigned === undefined;
       this.stage(urgent && change ? { ...change, urgent } : change);
-    }
+    } else release(change?.entries);
     if (core.busy && isPaced) this.#staging.wake();
     else if (core.busy) this.schedule();
     if ((this.leader ?? core).mayDropTombstones) this.#purge.wake();

@@ -1,5 +1,7 @@
 /** Groups entries into messages. */
+
 import type { Entry } from "../../entries/formats/entry.ts";
+import { entrySizeOf } from "../../entries/formats/packed-entry.ts";
 
 /** Approximate size limit of one message in UTF-16 code units. A single write may exceed it. */
 export const MESSAGE_UNITS_MAX = 4 * 1024 * 1024;
@@ -30,7 +32,7 @@ export function split(entries: readonly Entry[]): (readonly Entry[])[] {
 }
 
 function sizeOf(entry: Entry): number {
-  return entry.key.length + (entry.value?.length ?? 0) + 29;
+  return entrySizeOf(entry) + 29;
 }
 
 /** Returns the approximate size of the entries in a frame, in bytes. */

@@ -6,7 +6,7 @@
 
 import { LargestItem } from "#base/memory/largest-item.ts";
 import { maxOf, pushAll } from "#base/structures/arrays.ts";
-import type { Entry } from "../../entries/formats/entry.ts";
+import { type Entry, keep } from "../../entries/formats/entry.ts";
 import type { DelayedWrite } from "../options.ts";
 import { DelayLine } from "./delay-line.ts";
 import type { LeaderParts } from "./leadership.ts";
@@ -79,6 +79,7 @@ export class SimulatedDelay {
     const { clock, random, lab, tracer } = this.#parts;
     const nowMs = clock.nowMs();
     const spreadMs = lab.maxDelayMs - lab.minDelayMs;
+    entries.forEach(keep);
     for (const write of Map.groupBy(entries, ({ sequence }) => sequence).values()) {
       const ownMs = nowMs + lab.minDelayMs + random.next() * spreadMs;
       const dueMs = maxOf(

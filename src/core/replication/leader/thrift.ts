@@ -8,7 +8,7 @@
  * stalls therefore delays writes for one window. This file is pure; the timer is in sender.ts.
  */
 import { pushAll } from "#base/structures/arrays.ts";
-import type { Entry } from "../../entries/formats/entry.ts";
+import { type Entry, keep } from "../../entries/formats/entry.ts";
 import type { Progress } from "./progress.ts";
 
 /** The interval between messages to all followers. */
@@ -77,6 +77,7 @@ export class Thrift {
     if (this.#spared.length === 0) {
       return 0;
     }
+    if (mayWait) entries.forEach(keep);
     pushAll(this.#held, entries);
     this.#heldUnits += units;
     return mayWait ? this.#windowEndsMs - nowMs : 0;

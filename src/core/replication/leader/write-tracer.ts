@@ -12,7 +12,7 @@
 
 import type { ReplicaTrace, WriteTrace } from "../../contracts/api/write-trace.ts";
 import type { Acknowledgement } from "../../contracts/protocol/replica-state.ts";
-import type { Entry } from "../../entries/formats/entry.ts";
+import { type Entry, keep } from "../../entries/formats/entry.ts";
 import type { PendingWrite } from "./pending-writes.ts";
 
 /** The leader's observations of one follower, in ms on the leader's clock. */
@@ -59,6 +59,7 @@ export class WriteTracer {
   begin(traced: Omit<TracedWrite, "copies">, followers: number): void {
     this.armed = false;
     this.sequence = traced.entry.sequence;
+    keep(traced.entry);
     const copies = Array.from({ length: followers }, () => ({}));
     this.#traced = { ...traced, copies };
   }

@@ -17,6 +17,7 @@ import {
   type DiskStatus,
   SLOW_COMMIT_MS,
 } from "../../contracts/protocol/disk.ts";
+import { entrySizeOf } from "../../entries/formats/packed-entry.ts";
 
 /** The length of a measuring window if FAILOVER_TIMEOUT is not set, as on a worker. */
 export const DISK_WINDOW_MS = 2_000;
@@ -147,7 +148,7 @@ function weightOf(changes: readonly GroupChange[]): number {
   for (const { entries = [], incoming = [], forgotten = [], blocks = [] } of changes) {
     for (const { length } of blocks) weight += length / ORDINARY_COMMIT.bytes;
     weight += (entries.length + incoming.length + forgotten.length) / ORDINARY_COMMIT.entries;
-    for (const { value = "" } of entries) weight += value.length / ORDINARY_COMMIT.bytes;
+    for (const entry of entries) weight += entrySizeOf(entry) / ORDINARY_COMMIT.bytes;
   }
   return Math.max(1, weight);
 }

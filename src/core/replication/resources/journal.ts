@@ -16,6 +16,7 @@ import {
   type Storage,
   StorageError,
 } from "../../contracts/interfaces/storage.ts";
+import { release } from "../../entries/formats/entry.ts";
 import type { Network } from "../../links/network.ts";
 import { assertRule } from "../assert-rule.ts";
 import type { DiskMonitor } from "./disk-monitor.ts";
@@ -178,6 +179,7 @@ export class Journal {
       const entries = changes.reduce((sum, change) => sum + (change.entries?.length ?? 0), 0);
       this.observer.committed(endedMs - startedMs, entries);
     }
+    for (const { entries } of changes) release(entries);
   }
 
   #notify(): void {

@@ -25,7 +25,7 @@ export function checkTransaction(transaction: Transaction, maxValueBytes: number
     if (operation.do === "load") checkLoad(operation, maxValueBytes);
     if (!("value" in operation)) continue;
     if (isCollection(operation.type)) throw invalid("a value has the type of a collection");
-    if (operation.type === undefined && !isStorable(operation.value)) {
+    if (operation.type === undefined && !isStorable(operation.value.toString())) {
       throw invalid("a value is not JSON that can be stored");
     }
     checkValueSize(operation, maxValueBytes);

@@ -4,7 +4,7 @@
  * Small entries are packed, as in a replica. As objects they would take three times the memory,
  * and live long enough that only a full garbage collection frees them.
  */
-import type { Entry } from "../../entries/formats/entry.ts";
+import { type Entry, ReceivedEntry } from "../../entries/formats/entry.ts";
 import { entrySizeOf } from "../../entries/formats/packed-entry.ts";
 import { EntryStore } from "../../entries/store/entry-store.ts";
 import { NO_RECORD } from "../../entries/store/places.ts";
@@ -80,7 +80,8 @@ export class BacklogRows {
   }
 
   put(entry: Entry): void {
-    if (entrySizeOf(entry) <= PACKED_BYTES_MAX) this.#pack(entry);
+    // The buffers of a received value are freed after this commit.
+    if (entrySizeOf(entry) <= PACKED_BYTES_MAX || entry instanceof ReceivedEntry) this.#pack(entry);
     else this.#large.set(this.#pack(placeholderFor(entry.key)), entry);
   }
 

@@ -8,7 +8,7 @@ import type { TextBytes } from "#base/encoding/utf8.ts";
 import { Owner } from "#base/scheduling/owner.ts";
 import type { Scheduler } from "#base/scheduling/scheduler.ts";
 import { hasGivenUp, LEFTOVER_MS } from "#core/contracts/requests/origin.ts";
-import { lookUp } from "../commands/table/table.ts";
+import { lookUp, storesNext } from "../commands/table/table.ts";
 import { Mailbox } from "../pubsub/mailbox.ts";
 import { Outbox, type Output } from "../resp/outbox.ts";
 import { Parser } from "../resp/parser.ts";
@@ -104,6 +104,7 @@ export class Connection {
     this.#parser = new Parser({
       refuseSize: (bytes, args) => refuseSize(this.client, bytes, args),
       hasRoom: (bytes) => this.#throttle.hasRoom(bytes),
+      storesNext,
       counts: server.counts,
     });
     this.origin = new ConnectionOrigin(server.clock, {
@@ -152,7 +153,7 @@ export class Connection {
   #feedParser(): void {
     const bytes = this.#chunk;
     this.#chunk = undefined;
-    if (bytes !== undefined) this.#parser.push(bytes.latin1Slice(0, bytes.length));
+    if (bytes !== undefined) this.#parser.push(bytes);
   }
 
   /** Called when the socket can accept more data. */
@@ -349,6 +350,7 @@ export class Connection {
     if (reply.length > GATHERED_UNITS_MAX) server.madeGarbage(REPLY_COPIES * reply.length);
     const nowMs = this.#clock.nowMs();
     this.#runner.timer.end(reply, nowMs);
+    this.#parser.releaseValues();
     return nowMs;
   }
 
@@ -371,6 +373,7 @@ export class Connection {
     this.client.room.sent();
     this.client.stopTracking();
     this.client.subscriber?.close();
+    this.#parser.discard();
     this.#throttle.end();
     this.#socket.end();
     this.#done();

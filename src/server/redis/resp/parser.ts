@@ -3,14 +3,22 @@
  * command is requested, and each byte is examined once.
  *
  * An argument is a Latin-1 string with one character per byte, because slicing a string is much
- * cheaper than creating a buffer view.
+ * cheaper than creating a buffer view. Only a large value that its command merely stores is left
+ * in the socket's buffers. So a large read is decoded in growing steps, as far as it is needed.
  */
 
+import { ReceivedBytes, UNDECODED_ABOVE } from "#base/encoding/received-bytes.ts";
+import type { TextBytes } from "#base/encoding/utf8.ts";
 import { splitQuoted } from "#base/text/quoted-words.ts";
 import { madeProgress } from "#base/work/progress.ts";
+import { LargeArguments } from "./large-arguments.ts";
+import { RawInput } from "./raw-input.ts";
 import { ReplyError } from "./reply.ts";
 
-export type Args = readonly string[];
+export interface Args extends ReadonlyArray<string> {
+  /** The values that were left undecoded. Their places in the array have the empty string. */
+  readonly large?: LargeArguments;
+}
 
 /** The rest of the input can't be parsed, so the connection must close. */
 export class ProtocolError extends ReplyError {
@@ -32,6 +40,8 @@ interface ParserOptions {
    * arguments take more memory than the raw input.
    */
   readonly hasRoom: (expectedBytes: number) => boolean;
+  /** Whether the command that starts with these arguments only stores its next argument. */
+  readonly storesNext: (args: Args) => boolean;
   /** Counts the commands that were taken and not put back, so that each counts once. */
   readonly counts: { commands: number };
 }
@@ -45,6 +55,10 @@ const SMALL_BYTES = 16 * 1024;
 const WHOLE_BYTES_MAX = SMALL_BYTES - 9 * ARG_OVERHEAD_BYTES;
 const OPTIONS_MAX = 5;
 const READ_BYTES_KEPT_MAX = 256 * 1024;
+/** A smaller read is decoded at once, which costs less than keeping track of its buffer. */
+const RAW_BYTES_MIN = 8 * 1024;
+/** The first step of decoding, which fits a usual command up to its value, and the steps' growth. */
+const DECODED = { firstBytes: 256, growth: 8, bytesMax: 1024 * 1024 };
 const STAR = 0x2a;
 const DOLLAR = 0x24;
 const RETURN = 0x0d;
@@ -56,14 +70,22 @@ export class Parser {
   receivedBytes = 0;
   readonly #refuseSize: RefuseSize;
   readonly #hasRoom: ParserOptions["hasRoom"];
+  readonly #storesNext: ParserOptions["storesNext"];
   readonly #counts: ParserOptions["counts"];
   #text = "";
   #at = 0;
   /** Input received after `#text`. */
   #later = "";
-  #args: string[] = [];
+  /** Input received after `#later`. */
+  readonly #raw = new RawInput();
+  /** How much of `#raw` the next step decodes. */
+  #stepBytes = DECODED.firstBytes;
+  #args: string[] & { large?: LargeArguments } = [];
+  /** What has arrived of the current argument, if that is left undecoded. */
+  #value: ReceivedBytes | undefined;
+  readonly #succeeded = new Set<LargeArguments>();
   #argsLeft = 0;
-  /** The length of the current argument, including its CRLF. */
+  /** The length of the current argument, including its CRLF, less what is in `#value`. */
   #argBytes = NONE;
   #commandBytes = 0;
   #refusal: Error | undefined;
@@ -71,7 +93,8 @@ export class Parser {
   /** The commands that were put back and come after `#next`, the last one first. */
   readonly #returned: (Args | Error)[] = [];
 
-  constructor({ refuseSize, hasRoom, counts }: ParserOptions) {
+  constructor({ refuseSize, hasRoom, storesNext, counts }: ParserOptions) {
+    this.#storesNext = storesNext;
     this.#refuseSize = refuseSize;
     this.#hasRoom = hasRoom;
     this.#counts = counts;
@@ -81,7 +104,7 @@ export class Parser {
   get heldBytes(): number {
     const isKept = this.#refusal === undefined;
     const read = isKept ? this.#commandBytes - Math.max(0, this.#argBytes) : 0;
-    return read + this.#text.length - this.#at + this.#later.length;
+    return read + this.#unparsedBytes;
   }
 
   /** An estimate of the size of the incomplete command; 0 if there is none or it is skipped. */
@@ -96,11 +119,36 @@ export class Parser {
 
   /** How much of the input has been parsed, including a command that was only peeked at. */
   get parsedBytes(): number {
-    return this.receivedBytes - (this.#text.length - this.#at + this.#later.length);
+    return this.receivedBytes - this.#unparsedBytes;
   }
 
-  push(text: string): void {
-    this.receivedBytes += text.length;
+  get #unparsedBytes(): number {
+    return this.#decodedBytes + this.#raw.length;
+  }
+
+  get #decodedBytes(): number {
+    return this.#text.length - this.#at + this.#later.length;
+  }
+
+  /** Takes over the bytes, which nothing else may use afterward. */
+  push(bytes: TextBytes): void {
+    this.receivedBytes += bytes.length;
+    if (this.#raw.length === 0 && bytes.length < RAW_BYTES_MIN) {
+      this.#append(bytes.latin1Slice(0, bytes.length));
+      return;
+    }
+    if (this.#raw.length === 0) this.#stepBytes = DECODED.firstBytes;
+    this.#raw.push(bytes);
+  }
+
+  /** Frees the large values of the commands that have succeeded. Call it after reporting them. */
+  releaseValues(): void {
+    if (this.#succeeded.size === 0) return;
+    for (const large of this.#succeeded) large.release();
+    this.#succeeded.clear();
+  }
+
+  #append(text: string): void {
     if (this.#at < this.#text.length || this.#later !== "") {
       this.#later += text;
     } else {
@@ -230,6 +278,7 @@ export class Parser {
     if (!(length >= 0 && length <= ARG_BYTES_MAX)) throw new ProtocolError("invalid bulk length");
     this.#argBytes = length + 2;
     this.#commandBytes += length + ARG_OVERHEAD_BYTES;
+    if (length > UNDECODED_ABOVE && this.#storesNext(this.#args)) this.#value = new ReceivedBytes();
     return true;
   }
 
@@ -240,21 +289,71 @@ export class Parser {
       this.#refusal ??= this.#refuseSize(bytes, length + this.#argsLeft);
       if (this.#refusal === undefined && !this.#hasRoom(this.expectedBytes)) return false;
     }
+    if (this.#value !== undefined && this.#refusal === undefined)
+      return this.#readValue(this.#value);
     if (!this.#has(this.#argBytes)) {
       if (this.#refusal !== undefined) this.#skip();
       return false;
     }
     const end = this.#at + this.#argBytes;
     if (this.#refusal === undefined) this.#args.push(argAt(this.#text, this.#at, end - 2));
-    else this.#args = [];
+    else this.#dropArgs();
     this.#at = end;
     this.#argBytes = NONE;
     return true;
   }
 
+  /** Adds the available input to the current argument, and returns whether that is complete. */
+  #readValue(value: ReceivedBytes): boolean {
+    const length = value.length + this.#argBytes - 2;
+    this.#undecode();
+    if (this.#decodedBytes > 0 && value.length < length) {
+      const part = this.#takeLater().slice(0, length - value.length);
+      value.addText(part);
+      this.#at = part.length;
+    }
+    this.#raw.fill(value, length);
+    this.#argBytes = length - value.length + 2;
+    this.#stepBytes = DECODED.firstBytes;
+    if (value.length < length || !this.#has(2)) return false;
+    this.#args.large ??= new LargeArguments(this.#succeeded);
+    this.#args.large.add(this.#args.push("") - 1, value);
+    this.#value = undefined;
+    this.#at += 2;
+    this.#argBytes = NONE;
+    return true;
+  }
+
+  /** Returns the unparsed text to `#raw` if it is still there, which saves copying it. */
+  #undecode(): void {
+    if (!this.#raw.rewind(this.#decodedBytes)) return;
+    this.#text = this.#later = "";
+    this.#at = 0;
+  }
+
+  /** Decodes the next step of `#raw`, and more if needed to have this many bytes. */
+  #decode(bytes: number): void {
+    const wanted = Math.max(bytes, this.#decodedBytes) + this.#stepBytes;
+    this.#stepBytes = Math.min(DECODED.growth * this.#stepBytes, DECODED.bytesMax);
+    this.#undecode();
+    while (this.#raw.length > 0 && this.#decodedBytes < wanted) {
+      this.#append(this.#raw.decode(wanted - this.#decodedBytes));
+    }
+  }
+
   #skip(): void {
-    this.#argBytes -= this.#text.length - this.#at + this.#later.length;
-    [this.#text, this.#at, this.#later, this.#args] = ["", 0, "", []];
+    this.#argBytes -= this.#unparsedBytes;
+    [this.#text, this.#at, this.#later] = ["", 0, ""];
+    this.#raw.clear();
+    this.#dropArgs();
+  }
+
+  /** Frees the arguments of a command that will not run. */
+  #dropArgs(): void {
+    this.#args.large?.release();
+    this.#value?.release();
+    this.#args = [];
+    this.#value = undefined;
   }
 
   /** Reads the number after the line's type prefix. Returns NaN if it is not a number. */
@@ -283,6 +382,10 @@ export class Parser {
   #lineEnd(what: string): number {
     let end = this.#text.indexOf("\n", this.#at);
     if (end === NONE) end = this.#takeLater().indexOf("\n");
+    while (end === NONE && this.#raw.length > 0) {
+      this.#decode(0);
+      end = this.#takeLater().indexOf("\n");
+    }
     const length = (end === NONE ? this.#text.length : end) - this.#at;
     if (length > LINE_BYTES_MAX) throw new ProtocolError(`too big ${what}`);
     return end;
@@ -296,7 +399,8 @@ export class Parser {
       this.#text = "";
       this.#at = 0;
     }
-    if (left + this.#later.length < bytes) return false;
+    if (this.#raw.length > 0 && this.#decodedBytes < bytes) this.#decode(bytes);
+    if (this.#decodedBytes < bytes) return false;
     this.#takeLater();
     return true;
   }

@@ -59,6 +59,11 @@ export interface CommandFacts extends Documented {
    * moves between lists, which the workers of a queue use to take their jobs.
    */
   readonly removes?: boolean;
+  /**
+   * The positions of the values that the command stores without reading them. A large one is not
+   * decoded, so the plan must take them with `valueAt` and be wrapped by `releasing`.
+   */
+  readonly stores?: Positions | undefined;
   /** Whether Redis has the command in the ACL category `fast`. All others are in `slow`. */
   readonly fast?: boolean;
   /** The flags of COMMAND INFO that do not follow from how the command runs. */

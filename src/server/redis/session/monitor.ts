@@ -45,8 +45,11 @@ function quoted(command: NamedCommand, args: Args): string {
   for (const [at, arg] of args.entries()) {
     const room = SHOWN_BYTES - line.length;
     if (room <= 0) return `${line} "... (${args.length - at} more arguments)"`;
-    const more = arg.length > room ? `... (${arg.length - room} more bytes)` : "";
-    const shown = at >= secretFrom ? "(redacted)" : arg.slice(0, room) + more;
+    const large = args.large?.at(at);
+    const { length } = large ?? arg;
+    const more = length > room ? `... (${length - room} more bytes)` : "";
+    const shown =
+      at >= secretFrom ? "(redacted)" : (large?.head(room) ?? arg.slice(0, room)) + more;
     line += ` "${shown.replace(/[^ -~]|["\\]/g, (byte) => ESCAPES[byte.charCodeAt(0)] ?? "")}"`;
   }
   return line;

@@ -14,6 +14,7 @@ import type { Entry } from "#core/entries/formats/entry.ts";
 import { ControllerMachine } from "#playground/simulation/controller-machine.ts";
 import { createStream } from "#playground/simulation/draw.ts";
 import type { Machine, Process } from "#playground/simulation/machine.ts";
+import { decoded } from "../../../support/data/decoded.ts";
 import {
   removeAnswerOf,
   type WriteAnswer,
@@ -242,7 +243,7 @@ export class ClusterWorld extends SimulatedWorld<WorkerMachine> {
     const propose = leader.propose.bind(leader);
     leader.propose = (writes, waiter) => {
       const version = { epoch: leader.epoch, sequence: propose(writes, waiter) };
-      const watched = writes.filter(({ key }) => this.keys.all.includes(key));
+      const watched = writes.filter(({ key }) => this.keys.all.includes(key)).map(decoded);
       // The Redis writes of clients with caches may share a batch.
       const cached = watched.find(({ key }) => this.keys.cached.includes(key));
       if (cached !== undefined) this.watchOf(cached.key).batched(watched);
@@ -302,7 +303,7 @@ export class ClusterWorld extends SimulatedWorld<WorkerMachine> {
     if (operation?.do === "delete") return this.#watchRemoval(process, operation.key, run);
     const answer = await run();
     if (operation?.do === "put" && (answer.node ?? process.machine.id) === process.machine.id) {
-      this.#onAcknowledged(process, writeAnswerOf(operation.key, operation.value, answer));
+      this.#onAcknowledged(process, writeAnswerOf(operation.key, String(operation.value), answer));
     }
     return answer;
   }
@@ -324,7 +325,7 @@ export class ClusterWorld extends SimulatedWorld<WorkerMachine> {
       if (put.do !== "put" || !this.keys.cached.includes(put.key)) continue;
       const check = (done: TransactionAnswer) => {
         if ((done.node ?? process.machine.id) !== process.machine.id) return;
-        this.#onAcknowledged(process, writeAnswerOf(put.key, put.value, done));
+        this.#onAcknowledged(process, writeAnswerOf(put.key, String(put.value), done));
       };
       answer.then(check, () => {});
     }

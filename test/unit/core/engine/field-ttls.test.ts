@@ -1,4 +1,5 @@
 /** Fields with a TTL over the real engine and replica, with a clock that the tests set. */
+
 import { describe, expect, test } from "bun:test";
 import { refusal } from "#base/errors.ts";
 import { runAtOnce } from "#base/scheduling/time-slice.ts";
@@ -15,6 +16,7 @@ import type { InterpreterParts } from "#server/redis/interpreter/script-session.
 import { times } from "../../../redis/wire.ts";
 import { call } from "../../../simulation/collections/workload.ts";
 import { pick } from "../../../simulation/draw.ts";
+import { decoded } from "../../../support/data/decoded.ts";
 import { SEED } from "../../../support/runner/seed.ts";
 import { ManualLeader } from "./manual-leader.ts";
 
@@ -227,7 +229,7 @@ test("a field keeps its TTL if an election has lost the metadata of that write",
   }
   const version = { epoch, sequence: store.sequence + 1 };
   for (const write of planRepair(replica, watermark).writes)
-    replica.apply({ ...write, ...version });
+    replica.apply({ ...decoded(write), ...version });
   const winner = new Store(replica);
   winner.nowMs = 10;
   expect(await winner.ask("HVALS h")).toBe("1");

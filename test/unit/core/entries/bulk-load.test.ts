@@ -5,7 +5,7 @@ import { runAtOnce } from "#base/scheduling/time-slice.ts";
 import { memberKey, prefixOf, storedValue } from "#core/entries/collections/member-entry.ts";
 import { collectionId } from "#core/entries/collections/metadata.ts";
 import { toSortable } from "#core/entries/collections/sortable.ts";
-import type { Entry, Write } from "#core/entries/formats/entry.ts";
+import type { DecodedWrite, Entry } from "#core/entries/formats/entry.ts";
 import { GATHERED_AFTER } from "#core/entries/indexed-store.ts";
 import { Recent } from "#core/entries/indexes/recent.ts";
 import { Replica } from "#core/entries/replica.ts";
@@ -22,7 +22,7 @@ function entrySource(seed: number): () => Entry {
   const below = (limit: number) => randomBelow(random, limit);
   const pick = <T>(...choices: T[]) => choices[below(choices.length)] as T;
   const bytes = (length: number) => Array.from({ length }, () => pick("\0", "a", "\xff")).join("");
-  const write = (): Write => {
+  const write = (): DecodedWrite => {
     const name = pick("", "shared:", "\xe9".repeat(126)) + bytes(below(6));
     const type = pick(undefined, "zset" as const, "hash" as const, "list" as const);
     if (type === undefined) {
@@ -95,10 +95,12 @@ test.each([false, true])("large batches equal single writes (watched: %p)", (isW
   const compacting = bulk.compacting();
   for (const [at, removedShare] of [0, 0, 0.5, 0.9, 0, 1, 0.1].entries()) {
     const version = { epoch: 1, sequence: at + 1 };
-    const writes = Array.from({ length: 4 * GATHERED_AFTER }, next).map((write, place): Write => {
-      if (place % 10 < 10 * removedShare) return { key: write.key, value: undefined };
-      return place % 7 === 0 && write.value ? { ...write, expiresAtMs: 1 + place } : write;
-    });
+    const writes = Array.from({ length: 4 * GATHERED_AFTER }, next).map(
+      (write, place): DecodedWrite => {
+        if (place % 10 < 10 * removedShare) return { key: write.key, value: undefined };
+        return place % 7 === 0 && write.value ? { ...write, expiresAtMs: 1 + place } : write;
+      },
+    );
     const batch = [...new Map(writes.map((write) => [write.key, write])).values()];
     // A follower may receive a batch twice, and may be read in the middle of one.
     for (const [place, write] of (at % 3 === 1 ? [...batch, ...batch] : batch).entries()) {

@@ -15,7 +15,12 @@ function holdCommand() {
   const server = { peers, clock, requestTimeoutMs: TIMEOUT_MS };
   const client = { server } as unknown as Client;
   const counts = { commands: 1 };
-  const following = new Parser({ refuseSize: () => undefined, hasRoom: () => true, counts });
+  const following = new Parser({
+    refuseSize: () => undefined,
+    hasRoom: () => true,
+    storesNext: () => false,
+    counts,
+  });
   const reply = hold({ args: ["PUBLISH"], error: JOINING, following }, client);
   return { clock, peers, client, following, reply };
 }

@@ -1,7 +1,7 @@
 /** Compares the fast path for GET replies with the general path. */
 import { expect, test } from "bun:test";
 import * as fc from "fast-check";
-import { toEntry, type Write } from "#core/entries/formats/entry.ts";
+import { type DecodedWrite, toEntry } from "#core/entries/formats/entry.ts";
 import { bytesOf } from "#core/entries/formats/value.ts";
 import { Replica } from "#core/entries/replica.ts";
 import { storedBulk } from "#server/redis/commands/strings/stored-reply.ts";
@@ -10,7 +10,7 @@ import { arbitraryBody } from "../../../support/data/arbitrary-writes.ts";
 
 const replica = new Replica();
 
-function quickReply(write: Omit<Write, "key">): string | undefined {
+function quickReply(write: Omit<DecodedWrite, "key">): string | undefined {
   replica.apply(toEntry({ key: "clé", ...write }, 1, replica.newest + 1));
   const stored = replica.peek("clé");
   return stored && storedBulk(stored)?.toString("latin1");

@@ -1,5 +1,6 @@
 /** Commands that read and write whole values. */
 
+import type { StringOrBytes } from "#base/encoding/received-bytes.ts";
 import type { ExpiryTime, Operation, Put } from "#core/contracts/requests/operations.ts";
 import { checkValueBytes } from "#core/contracts/requests/transaction.ts";
 import { StringValue } from "#core/engine/types/strings.ts";
@@ -9,7 +10,7 @@ import { syntaxError, WRONG_TYPE, wrongArity } from "../../resp/errors.ts";
 import type { Args } from "../../resp/parser.ts";
 import { array, echoed, fail, integer, nil, OK, type Reply, ReplyError } from "../../resp/reply.ts";
 import type { Command, Plan, Session } from "../../session/client.ts";
-import type { KeyFlags } from "../../session/command-facts.ts";
+import type { CommandFacts, KeyFlags } from "../../session/command-facts.ts";
 import type { Found } from "../../session/keyspace.ts";
 import {
   invalidExpiry,
@@ -35,8 +36,11 @@ import {
   whetherDone,
   writes,
 } from "../toolkit/shapes.ts";
+import { releasing, valueAt } from "../toolkit/stored-values.ts";
 import { comparison } from "./conditions.ts";
 import { getStored } from "./get-stored.ts";
+
+type Storing = Command & Pick<CommandFacts, "stores">;
 
 const done = () => OK;
 const remove = forEachKey("delete", (all) => integer(all.filter(({ existed }) => existed).length));
@@ -121,7 +125,7 @@ export const STRINGS = inGroup("string", {
       "| KEEPTTL]",
     since: "1.0.0",
     keyFlags: keyFlagsOfSet,
-    ...planWrite(-3, set),
+    ...storing(-3, 2, set),
   },
   setnx: {
     summary: "Stores a value unless the key exists.",
@@ -129,7 +133,7 @@ export const STRINGS = inGroup("string", {
     since: "1.0.0",
     fast: true,
     keyFlags: ["OW insert"],
-    ...planWrite(3, (key, [, , value], session) => ifAbsent([put(key, value, session)])),
+    ...storing(3, 2, (key, value) => ifAbsent([put(key, value)])),
   },
   setex: {
     summary: "Stores a value with a TTL in seconds.",
@@ -164,7 +168,7 @@ export const STRINGS = inGroup("string", {
     syntax: "key value",
     since: "1.0.0",
     fast: true,
-    ...planWrite(3, (key, [, , value], session) => getAnd(key, [put(key, value, session)])),
+    ...storing(3, 2, (key, value) => getAnd(key, [put(key, value)])),
   },
   getdel: {
     summary: "Removes a key and returns the value it had.",
@@ -233,17 +237,34 @@ function range(args: Args, session: Session): Plan {
   };
 }
 
-function put(key: string, arg: string | undefined, session: Session, ttlMs?: ExpiryTime): Put {
-  const value = toValue(arg, session.server.maxValueBytes);
+/** Builds a command that stores the value at this position under its one key. */
+function storing(
+  arity: number,
+  position: number,
+  planOf: (key: string, value: StringOrBytes, args: Args) => Plan,
+): Storing {
+  const plan = (args: Args, session: Session) =>
+    releasing(planOf(toKey(args[1], session), valueAt(args, position, session), args), args);
+  return {
+    kind: "plan",
+    arity,
+    needs: "write",
+    keys: [1, 1, 1],
+    stores: [position, position, 1],
+    plan,
+  };
+}
+
+function put(key: string, value: StringOrBytes, ttlMs?: ExpiryTime): Put {
   return { do: "put", key, value, type: "string", ttlMs, keepsTtl: false };
 }
 
-function set(key: string, args: Args, session: Session): Plan {
-  if (args.length === 3) return { operations: [put(key, args[2], session)], reply: done };
+function set(key: string, value: StringOrBytes, args: Args): Plan {
+  if (args.length === 3) return { operations: [put(key, value)], reply: done };
   const { only, compares, compared = "", gets, expiry, time } = readOptions(args, "set");
   const hasTime = expiry !== undefined && expiry !== "KEEPTTL" && expiry !== "PERSIST";
   const ttlMs = hasTime ? expiryOf(time, expiry, "set") : undefined;
-  const write = put(key, args[2], session, ttlMs);
+  const write = put(key, value, ttlMs);
   const steps: Operation[] = [expiry === "KEEPTTL" ? { ...write, keepsTtl: true } : write];
   if (compares) steps.unshift(comparison(key, compares, compared, 1));
   const operations = only === undefined ? steps : guarded([{ key, is: only }], steps);
@@ -260,21 +281,21 @@ function okOrNil(results: readonly Found[], { protocol }: Session): Reply {
   return failed ? nil(protocol) : OK;
 }
 
-function setFor(name: string, unit: TimeUnit): Command {
-  return planWrite(4, (key, [, , time, value], session) => {
+function setFor(name: string, unit: TimeUnit): Storing {
+  return storing(4, 3, (key, value, [, , time]) => {
     const ttlMs = expiryOf(time, unit, name);
-    return { operations: [put(key, value, session, ttlMs)], reply: done };
+    return { operations: [put(key, value, ttlMs)], reply: done };
   });
 }
 
-function setMany(name: string, planOf: (puts: Operation[]) => Plan): Command {
+function setMany(name: string, planOf: (puts: Operation[]) => Plan): Storing {
   function plan(args: Args, session: Session): Plan {
     if (args.length % 2 === 0) throw wrongArity(name);
     const pair = (arg: string, at: number) =>
-      at % 2 === 1 ? put(toKey(arg, session), args[at + 1], session) : [];
-    return planOf(args.flatMap(pair));
+      at % 2 === 1 ? put(toKey(arg, session), valueAt(args, at + 1, session)) : [];
+    return releasing(planOf(args.flatMap(pair)), args);
   }
-  return { kind: "plan", arity: -3, needs: "write", keys: [1, -1, 2], plan };
+  return { kind: "plan", arity: -3, needs: "write", keys: [1, -1, 2], stores: [2, -1, 2], plan };
 }
 
 function ifAbsent(puts: readonly Operation[]): Plan {

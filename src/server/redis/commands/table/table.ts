@@ -27,6 +27,7 @@ const DEFAULTS = {
   flags: undefined,
   keyFlags: undefined,
   removes: false,
+  stores: undefined,
 } as const;
 
 const BY_NAME = new Map<string, NamedCommand>();
@@ -104,6 +105,16 @@ export function lookUp(args: Args): NamedCommand | undefined {
     BY_NAME.get(`${first}|${args[1] ?? ""}`.toLowerCase()) ??
     BY_NAME.get(first.toLowerCase())
   );
+}
+
+/** Whether the command that starts with these arguments only stores its next argument. */
+export function storesNext(args: Args): boolean {
+  // Cut the name, because it may be as large as a value.
+  const stores = BY_NAME.get((args[0] ?? "").slice(0, QUOTED_MAX).toLowerCase())?.stores;
+  if (stores === undefined) return false;
+  const [first, last, step] = stores;
+  const at = args.length;
+  return at >= first && (last < 0 || at <= last) && (at - first) % step === 0;
 }
 
 function fitsArity({ arity }: Command, { length }: Args): boolean {

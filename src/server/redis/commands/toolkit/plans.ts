@@ -126,7 +126,7 @@ export function replyOrError(plan: Plan, share: readonly Found[], client: Client
 }
 
 export function argumentBytesOf(args: Args): number {
-  let bytes = 0;
+  let bytes = args.large?.bytes ?? 0;
   for (const { length } of args) bytes += length + ARG_OVERHEAD_BYTES;
   return bytes;
 }

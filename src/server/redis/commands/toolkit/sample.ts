@@ -14,7 +14,7 @@ export interface Ran {
 }
 
 export function sample(client: Client, { command, args, replyBytes, ms }: Ran): void {
-  let bytesIn = 0;
+  let bytesIn = args.large?.bytes ?? 0;
   for (const { length } of args) bytesIn += length;
   const { sampler } = client.server.counts;
   const weight = sampler.weightOf(bytesIn + replyBytes, ms);

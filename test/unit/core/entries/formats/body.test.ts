@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import type { TextBytes } from "#base/encoding/utf8.ts";
 import { bodyLength, entryOfBody, isValidBody, writeBody } from "#core/entries/formats/body.ts";
-import { type Entry, toEntry, type Write } from "#core/entries/formats/entry.ts";
+import { type DecodedWrite, type Entry, toEntry } from "#core/entries/formats/entry.ts";
 import { bytesOf, toJson } from "#core/entries/formats/value.ts";
 import { hashedValueOf } from "#core/entries/indexes/digest.ts";
 import { fromSealed, type SealedEntry } from "#core/storage/migrations/sealed-value.ts";
@@ -12,7 +12,7 @@ import { cases } from "../../../../support/runner/tier.ts";
 
 const VERSION = { epoch: 1, sequence: 2 };
 
-function encoded(write: Omit<Write, "key">): TextBytes {
+function encoded(write: Omit<DecodedWrite, "key">): TextBytes {
   const bytes = Buffer.alloc(bodyLength({ key: "", ...write })) as TextBytes;
   expect(writeBody({ key: "", ...write }, bytes, 0)).toBe(bytes.length);
   return bytes;
@@ -24,7 +24,7 @@ const whole = (bytes: Buffer) => ({
   bodyEnd: bytes.length,
 });
 
-test.each<[Omit<Write, "key">, string]>([
+test.each<[Omit<DecodedWrite, "key">, string]>([
   [{ value: undefined }, "0000"],
   [{ value: '"é"' }, "010022c3a922"],
   [{ value: "\xff", type: "string", expiresAtMs: 2 }, "02010000000000000040ff"],

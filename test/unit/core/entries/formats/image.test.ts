@@ -8,7 +8,7 @@ import { randomBelow } from "#base/random.ts";
 import { runAtOnce } from "#base/scheduling/time-slice.ts";
 import { memberKey, prefixOf, storedValue } from "#core/entries/collections/member-entry.ts";
 import { collectionId, formatMetadata } from "#core/entries/collections/metadata.ts";
-import type { Write } from "#core/entries/formats/entry.ts";
+import type { DecodedWrite } from "#core/entries/formats/entry.ts";
 import { entriesIn, toBlock } from "#core/entries/formats/entry-block.ts";
 import { ImagePieceWriter } from "#core/entries/formats/image.ts";
 import { storedKey } from "#core/entries/keys/databases.ts";
@@ -32,7 +32,7 @@ function changer(seed: number, count: number, epochs = [0, 1, 1, 1]) {
   const below = (limit: number) => randomBelow(random, limit);
   const pick = <T>(...choices: T[]) => choices[below(choices.length)] as T;
   const time = () => pick(undefined, 1 + below(1_000));
-  function write(): Write {
+  function write(): DecodedWrite {
     const name = `n${below(count / 8)}`;
     const key = storedKey(pick(0, 3), name + pick("", "\udc80"));
     const type = pick(...TYPES);
@@ -41,7 +41,7 @@ function changer(seed: number, count: number, epochs = [0, 1, 1, 1]) {
     const earliestMs = isPacked && type === "hash" ? time() : undefined;
     const metadata = formatMetadata({ id, size: 1, bytes: 1, extra: "", isPacked, earliestMs });
     const member = storedValue(prefixOf(id), { name, value: `score-0${below(9)}` });
-    return pick<Write>(
+    return pick<DecodedWrite>(
       { key, value: "1".repeat(1 + below(below(200) === 0 ? 300_000 : 100)) },
       { key, value: metadata, type },
       { key: `${INTERNAL_PREFIX}once/${name}`, value: "1" },

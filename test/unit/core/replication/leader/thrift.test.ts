@@ -1,5 +1,8 @@
 /** Thrifty sending in whole groups, on a virtual clock. */
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
+import { ReceivedBytes } from "#base/encoding/received-bytes.ts";
+import { createTextBytes } from "#base/encoding/utf8.ts";
+import { transactionOf } from "#core/contracts/requests/transaction.ts";
 import { THRIFT_AFTER_TURNS, THRIFT_WINDOW_MS } from "#core/replication/leader/thrift.ts";
 import {
   type MemoryClusterOptions,
@@ -71,4 +74,27 @@ test.each([
 ])("no follower is deferred %s", async (_, options, value) => {
   const { write } = await startGroup(options);
   expect(await write("next", value)).toHaveLength(5);
+});
+
+test("a large value that is held back outlives its request", async () => {
+  const { group, holders } = await startGroup();
+  const value = ReceivedBytes.within(createTextBytes(20_000).fill("x"), 0, 20_000);
+  const put = { do: "put", key: "large", value, type: "string" } as const;
+  void group.leader.service.execute(transactionOf(put)).then(() => value.release());
+  await group.clock.advance(MOMENT_MS);
+  expect(holders("large")).toHaveLength(3);
+  await group.clock.advance(THRIFT_WINDOW_MS);
+  expect(holders("large")).toHaveLength(5);
+});
+
+test("a large value that is not held back is released without ever being decoded", async () => {
+  const group = await startMemoryCluster({ followers: 2, writeQuorum: 2 });
+  await group.clock.advance(100);
+  const value = ReceivedBytes.within(createTextBytes(20_000).fill("x"), 0, 20_000);
+  const decode = spyOn(value, "head");
+  const put = { do: "put", key: "large", value, type: "string" } as const;
+  void group.leader.service.execute(transactionOf(put)).then(() => value.release());
+  await group.clock.advance(MOMENT_MS);
+  expect(decode).not.toHaveBeenCalled();
+  expect(() => value.toString()).toThrow("after their last reader");
 });

@@ -129,7 +129,7 @@ describe("a call", () => {
     const { world } = await connected();
     const value = `"${"x".repeat(WINDOW_BYTES + 12_345)}"`;
     world.serve = async ({ operations: [asked] }) => {
-      const echo = asked?.do === "put" ? asked.value : undefined;
+      const echo = asked?.do === "put" ? String(asked.value) : undefined;
       return { ...DONE, results: [{ key: "k", value: echo, version: null }] };
     };
     const sent = await world.outcome(world.caller.execute(TO, put("k", value)));
