@@ -49,6 +49,40 @@ test.each([
   }
 });
 
+test("HEAD follows each change of a Redis string, and a minimal renewal has no value", async () => {
+  for (const node of [group[0], group[1], workers[0]]) {
+    using wire = dial(node);
+    const url = `${node.url}/kv/redis`;
+    async function shown(method: string, raw: string) {
+      const answer = await fetch(`${url}?level=linearizable${raw}`, { method });
+      await answer.arrayBuffer();
+      return ["etag", "content-type", "content-length"].map((it) => answer.headers.get(it));
+    }
+    for (const change of [
+      ["SET", "redis", '"\xc3\xa9\n\0'.repeat(5_000)],
+      ["SET", "redis", "x".repeat(25_000)],
+      "PERSIST redis",
+      "SETRANGE redis 7 \n",
+      "SETRANGE redis 20000 \xff",
+      "SETRANGE redis 20000 x",
+      ["SET", "redis", "\xff".repeat(25_000)],
+    ]) {
+      await wire.ask(change);
+      const raws = ["", "&raw"];
+      const expected = await Promise.all(raws.map((raw) => shown("GET", raw)));
+      expect(await Promise.all(raws.map((raw) => shown("HEAD", raw)))).toEqual(expected);
+      const headers = { prefer: "return=minimal", "idempotency-key": crypto.randomUUID() };
+      for (const _ of ["first", "retry"]) {
+        const answer = await fetch(url, { method: "PATCH", headers, body: '{"ttl":"1h"}' });
+        const text = await answer.text();
+        expect(text).toStartWith(`{"key":"redis","version":${expected[0]?.[0]},"ttl":`);
+      }
+      await fetch(url, { method: "PATCH", body: '{"ttl":null}' }).then((it) => it.text());
+      expect(await Promise.all(raws.map((raw) => shown("HEAD", raw)))).toEqual(expected);
+    }
+  }
+});
+
 test("no read, event or backup has a change without those before it", async () => {
   const [leader, follower] = group;
   using writer = dial(leader);

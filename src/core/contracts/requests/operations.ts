@@ -100,7 +100,8 @@ export type StringOperation = Get | Put | Append | Compare;
  * What `inspect` can return about a string: how it is stored (`type`), its `length` as Redis shows
  * it, its `size` in memory, or the `range` of bytes from `start` to `end`. Both offsets are
  * inclusive, and count from the end if negative. The result of `type` is empty, except for a large
- * value, where it is the type and size, as in `json 20000`.
+ * value, where it is the type and size, as in `json 20000`. With a `start`, the type `string` is
+ * replaced by what HTTP shows: `json` with the size of that text, or `bytes`.
  */
 export const FACTS = ["type", "length", "size", "range"] as const;
 

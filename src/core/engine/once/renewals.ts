@@ -11,14 +11,14 @@ import type { DraftResult } from "../results.ts";
 import type { View } from "../view.ts";
 
 /**
- * Puts the whole value into the result of each TTL renewal over HTTP. For Redis commands, which do
- * not need the value, removes it from the result instead.
+ * Puts the whole value into the result of each TTL renewal over HTTP. For Redis commands, and for a
+ * renewal that `inspect` follows, removes it from the result instead, because they do not need it.
  */
 export function completeRenewals(results: DraftResult[], asked: Transaction, view: View): void {
   for (let at = 0; at < results.length; at++) {
     if (asked.operations[at]?.do !== "renew") continue;
     const result = results[at] as DraftResult;
-    if (asked.unversioned) results[at] = { ...result, value: undefined, type: undefined };
+    if (!showsValue(asked, at)) results[at] = { ...result, value: undefined, type: undefined };
     else {
       results[at] = withChunksJoined(result, view.chunks);
       view.work.touched(results[at]?.value?.length ?? 0);
@@ -46,7 +46,8 @@ export function fromRecord(results: readonly DraftResult[], asked: Transaction, 
 }
 
 function showsValue({ operations, unversioned }: Transaction, at: number): boolean {
-  return operations[at]?.do === (unversioned ? "get" : "renew");
+  if (unversioned) return operations[at]?.do === "get";
+  return operations[at]?.do === "renew" && operations[at + 1]?.do !== "inspect";
 }
 
 /** The metadata of the result's key, if that has the same version and is in chunks. */

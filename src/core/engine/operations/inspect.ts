@@ -14,8 +14,8 @@ import { CHUNKED_ABOVE, headerOf } from "../../entries/formats/chunks.ts";
 import type { EntryHeader } from "../../entries/formats/entry.ts";
 import { type Bytes, bytesOf, isCollection, sliceOf } from "../../entries/formats/value.ts";
 import { absent, shown } from "../results.ts";
-import { bytesOfItem } from "../types/strings.ts";
-import { View } from "../view.ts";
+import { bytesOfItem, jsonBytesOf } from "../types/strings.ts";
+import { type Item, View } from "../view.ts";
 import { type Handlers, KEY } from "./handler.ts";
 
 export const INSPECT_HANDLERS: Handlers<Inspect> = {
@@ -29,7 +29,9 @@ export const INSPECT_HANDLERS: Handlers<Inspect> = {
       if (item === undefined) return absent(inspect.key);
       const result = shown(item, view);
       if (isCollection(item.type)) return result;
-      result.value = factOf(inspect, item, () => bytesOfItem(view, item));
+      const isAsShown = inspect.fact === "type" && inspect.start !== undefined;
+      const stored = isAsShown ? asShown(item, view) : item;
+      result.value = factOf(inspect, stored, () => bytesOfItem(view, item));
       result.type = "string";
       view.work.touched(result.value.length);
       return result;
@@ -66,6 +68,16 @@ export function narrowed<Found extends Partial<OperationResult>>(
   if (operation.do !== "inspect" || value === undefined || isCollection(type)) return found;
   const whole = { key: operation.key, value, type };
   return { ...found, value: factOf(operation, whole, () => bytesOf(whole)), type: "string" };
+}
+
+/** Gives the header of a large Redis string the type and size that the value has over HTTP. */
+function asShown(item: Item, view: View): EntryHeader {
+  const header = headerOf(item);
+  if (header.type !== "string" || (header.valueBytes ?? 0) <= CHUNKED_ABOVE) return item;
+  const valueBytes = jsonBytesOf(view, item);
+  return valueBytes === undefined
+    ? { ...header, type: "bytes" }
+    : { ...header, type: undefined, valueBytes };
 }
 
 function factOf(inspect: Inspect, stored: EntryHeader, read: () => Bytes): string {

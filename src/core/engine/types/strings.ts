@@ -12,7 +12,7 @@ import {
   chunksMetadata,
 } from "../../entries/formats/chunks.ts";
 import type { Write } from "../../entries/formats/entry.ts";
-import { contentsOf, piecesOf } from "../../entries/formats/json-string.ts";
+import { asOnePiece, contentsOf, piecesOf } from "../../entries/formats/json-string.ts";
 import {
   type Bytes,
   bytesOf,
@@ -36,6 +36,21 @@ export function bytesOfItem(view: View, item: Item): Bytes {
   const key = chunks === undefined ? item.key : chunkKey(chunks.id, 0);
   const divide = () => piecesOf(sliceOf(stored, 0, stored.length));
   return contentsOf(stored, view.piecesOf(key, divide));
+}
+
+/**
+ * The size of the JSON text that HTTP shows for a large Redis string, or undefined if it shows
+ * base64. The replica remembers it until the value changes.
+ */
+export function jsonBytesOf(view: View, item: Item): number | undefined {
+  const bytes = bytesOfItem(view, item);
+  const measure = () => asOnePiece(sliceOf(bytes, 0, bytes.length));
+  // The only chunk of an undivided string never changes, whereas a new TTL rewrites the key.
+  const chunks = item.type === "chunks" ? new Chunks(item.value, view.chunks) : undefined;
+  const key = chunks && chunks.chunkBytes > CHUNK_BYTES ? chunkKey(chunks.id, 0) : item.key;
+  const pieces = view.written(key) === undefined ? view.piecesOf(key, measure) : measure();
+  const end = pieces.at(-1);
+  return end && end.textAt + 1;
 }
 
 /**

@@ -3,7 +3,8 @@
  * divided into pieces once, and a read decodes only those that it needs.
  */
 
-import { fromByteString } from "#base/encoding/utf8.ts";
+import { fromByteString, utf8Length } from "#base/encoding/utf8.ts";
+import { textIn } from "#base/encoding/value-bytes.ts";
 import { countWhile } from "#base/structures/arrays.ts";
 import { type Bytes, bytesOf, type Sliced, sliceOf } from "./value.ts";
 
@@ -37,6 +38,14 @@ export function piecesOf(text: string): Piece[] {
     pieces.push({ textAt, at });
   }
   return pieces;
+}
+
+/** The pieces of the JSON text of these contents. There are none if the contents are not text. */
+export function asOnePiece(contents: string): Piece[] {
+  const text = textIn(contents);
+  if (text === undefined) return [];
+  const end = { textAt: utf8Length(JSON.stringify(text)) - 1, at: contents.length };
+  return [{ textAt: 1, at: 0 }, end];
 }
 
 export function contentsOf(text: Bytes, pieces: readonly Piece[]): Sliced {

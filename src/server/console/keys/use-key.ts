@@ -49,6 +49,7 @@ export function useKey(key: string) {
     send(ttl === null ? "TTL removed." : "TTL set.", {
       method: "PATCH",
       body: JSON.stringify({ ttl }),
+      headers: { prefer: "return=minimal" },
     });
 
   return { read, reload, note, setNote, written, remove, setTtl };

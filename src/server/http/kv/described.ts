@@ -16,7 +16,7 @@ interface Described {
   readonly entry: FoundEntry;
   /**
    * How many bytes the real value would add to the response. Undefined if the value is small, or
-   * was written by a Redis client.
+   * is a Redis string that was not measured.
    */
   readonly moreBytes: number | undefined;
   readonly node: string | undefined;
@@ -32,8 +32,12 @@ export async function describe(
   key: string,
   timing?: Timing,
 ) {
-  const facts = isRaw(request.url) && request.method === "HEAD" ? RAW_FACTS : FACTS;
-  const inspections = (key: string) => facts.map((fact): Inspect => ({ do: "inspect", key, fact }));
+  const isHead = request.method === "HEAD";
+  const facts = isRaw(request.url) && isHead ? RAW_FACTS : FACTS;
+  // Only HEAD needs the size of a Redis string as JSON, which costs one read of each new value.
+  const start = isHead ? 0 : undefined;
+  const inspections = (key: string) =>
+    facts.map((fact): Inspect => ({ do: "inspect", key, fact, start }));
   if (timing === undefined) {
     const source = service.readSource?.([key]);
     const operations = inspections(storedKey(databaseIn(request.url), key));

@@ -42,7 +42,7 @@ export const PATCH_DOC: RouteDoc = {
   description:
     "`add` takes a whole number, and treats an absent key as 0. It keeps the key's TTL " +
     "unless you also send `ttl`. `ttl` alone renews the TTL (null removes it) and keeps the " +
-    "value and version.",
+    "value and version. With `Prefer: return=minimal`, its response has no value.",
   parameters: WRITE_PARAMETERS,
   body: { schema: closed({ add: rare(whole(1)), ttl: optional(TTL) }) },
   answer: {
