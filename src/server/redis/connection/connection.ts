@@ -350,7 +350,8 @@ export class Connection {
     if (reply.length > GATHERED_UNITS_MAX) server.madeGarbage(REPLY_COPIES * reply.length);
     const nowMs = this.#clock.nowMs();
     this.#runner.timer.end(reply, nowMs);
-    this.#parser.releaseValues();
+    const freedBytes = this.#parser.releaseValues();
+    if (freedBytes > 0) server.madeGarbage(-freedBytes);
     return nowMs;
   }
 

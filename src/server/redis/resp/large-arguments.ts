@@ -11,10 +11,10 @@ export class LargeArguments {
   /** The total length of the values. */
   bytes = 0;
   readonly #values = new Map<number, ReceivedBytes>();
-  readonly #succeeded: Set<LargeArguments>;
+  readonly #succeeded: LargeArguments[];
 
   /** `succeeded` has the connection's commands that must be released after their reply. */
-  constructor(succeeded: Set<LargeArguments>) {
+  constructor(succeeded: LargeArguments[]) {
     this.#succeeded = succeeded;
   }
 
@@ -28,7 +28,7 @@ export class LargeArguments {
   }
 
   succeeded(): void {
-    this.#succeeded.add(this);
+    this.#succeeded.push(this);
   }
 
   release(): void {

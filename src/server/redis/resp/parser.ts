@@ -83,7 +83,7 @@ export class Parser {
   #args: string[] & { large?: LargeArguments } = [];
   /** What has arrived of the current argument, if that is left undecoded. */
   #value: ReceivedBytes | undefined;
-  readonly #succeeded = new Set<LargeArguments>();
+  readonly #succeeded: LargeArguments[] = [];
   #argsLeft = 0;
   /** The length of the current argument, including its CRLF, less what is in `#value`. */
   #argBytes = NONE;
@@ -141,11 +141,18 @@ export class Parser {
     this.#raw.push(bytes);
   }
 
-  /** Frees the large values of the commands that have succeeded. Call it after reporting them. */
-  releaseValues(): void {
-    if (this.#succeeded.size === 0) return;
-    for (const large of this.#succeeded) large.release();
-    this.#succeeded.clear();
+  /**
+   * Releases the large values of the commands that have succeeded, and returns their size. Call it
+   * after reporting those commands.
+   */
+  releaseValues(): number {
+    let bytes = 0;
+    while (this.#succeeded.length > 0) {
+      const large = this.#succeeded.pop() as LargeArguments;
+      large.release();
+      bytes += large.bytes;
+    }
+    return bytes;
   }
 
   #append(text: string): void {

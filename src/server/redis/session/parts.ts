@@ -112,7 +112,7 @@ export interface RedisParts extends LeaderCommandParts {
   readonly access: Pick<Access, "tokens" | "authFailures"> | undefined;
   readonly maxMemoryBytes: number;
   readonly configuration?: (() => Configuration | undefined) | undefined;
-  /** Called with the size of each chunk of input, and of each large reply. */
+  /** Called with the size of each read and large reply, and minus that of each freed value. */
   madeGarbage(bytes: number): void;
 }
 
