@@ -40,7 +40,7 @@ export abstract class ReplicaCounts {
   }
 
   get expiringKeys(): number {
-    return this.data.live.expiringKeys;
+    return this.buffer.expiringKeys;
   }
 
   get hasExpiringKeys(): boolean {

@@ -24,6 +24,7 @@ export class WriteBuffer {
   #data = new IndexedStore();
   #entries: Entry[] = [];
   #bytes = 0;
+  #hasExpiry = false;
 
   /**
    * The store, after the buffer was emptied into it. This is the only way to reach the store, so
@@ -39,8 +40,18 @@ export class WriteBuffer {
     return this.#data.recent !== undefined || this.#data.walks.size > 0;
   }
 
+  /**
+   * How many client keys have a TTL. Every write asks, so the buffer is emptied only if the answer
+   * may be above 0.
+   */
+  get expiringKeys(): number {
+    if (!this.#hasExpiry && this.#data.live.expiringKeys === 0) return 0;
+    return this.data.live.expiringKeys;
+  }
+
   add(entry: Entry): void {
     this.#entries.push(entry);
+    this.#hasExpiry ||= entry.expiresAtMs !== undefined;
     this.#bytes += ENTRY_BYTES + entrySizeOf(entry);
     // A received value is in the CPU cache now, and may be freed before this buffer is emptied.
     if (this.#bytes >= FULL_BYTES || entry instanceof ReceivedEntry) this.moveToStore();
@@ -64,6 +75,7 @@ export class WriteBuffer {
 
   #putAll(entries: readonly Entry[]): void {
     this.#entries = [];
+    this.#hasExpiry = false;
     this.#bytes = 0;
     if (entries.length > 1) this.prefetch(entries);
     for (const entry of entries) this.#data.put(entry);

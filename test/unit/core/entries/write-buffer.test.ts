@@ -11,6 +11,7 @@ import { forAll } from "../../../support/runner/for-all.ts";
 /** Every reader gets the store from the buffer, so a few stand for all. */
 const USES: Record<string, (it: Replica) => unknown> = {
   keys: (it) => [it.keys, it.bytes, it.newest],
+  expiringKeys: (it) => it.expiringKeys,
   get: (it) => it.get("a"),
   apply: (it) => it.apply({ key: "a", value: "0", epoch: 1, sequence: 2 }),
   walk: (it) => [...it.walk({ prefix: "", after: null })],
@@ -62,4 +63,13 @@ test("a buffer that is never emptied explicitly empties itself", () => {
   });
   // The first entry of an epoch is not buffered.
   expect(stored).toEqual([1, 1, 1, 4, 4, 4, 7]);
+});
+
+test("counting the keys with a TTL leaves the buffer alone if there are none", () => {
+  const replica = new Replica();
+  replica.apply({ key: "a", value: "1", epoch: 1, sequence: 1 });
+  using put = spyOn(IndexedStore.prototype, "put");
+  replica.apply({ key: "b", value: "1", epoch: 1, sequence: 2 });
+  expect(replica.expiringKeys).toBe(0);
+  expect(put).not.toHaveBeenCalled();
 });
