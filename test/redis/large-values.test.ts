@@ -80,7 +80,7 @@ test("large values that arrive over TLS survive a checkpoint and a restart", asy
   await expectStored(reader);
 });
 
-test("MONITOR, the slow log, top and a watch report a large value, but none that is cut off", async () => {
+test("MONITOR, the slow log, top and a watch see a large value, unless it is cut off", async () => {
   const node = await nodes.alone({ SLOWLOG_THRESHOLD: "0ms" });
   using wire = dial(node);
   using monitor = dial(node);

@@ -72,7 +72,7 @@ export function keep(entry: Entry): void {
   if (entry instanceof ReceivedEntry) entry.received.retain();
 }
 
-/** Gives a write its version. Nearly all entries have one shape, which keeps property access fast. */
+/** Gives a write its version. Plain entries have one shape, which keeps property access fast. */
 export function toEntry(write: Write, epoch: number, sequence: number): Entry {
   const { key, value, type, expiresAtMs, clientVersion } = write;
   if (typeof value === "object") return new ReceivedEntry(write, value, { epoch, sequence });

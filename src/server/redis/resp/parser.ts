@@ -57,7 +57,7 @@ const OPTIONS_MAX = 5;
 const READ_BYTES_KEPT_MAX = 256 * 1024;
 /** A smaller read is decoded at once, which costs less than keeping track of its buffer. */
 const RAW_BYTES_MIN = 8 * 1024;
-/** The first step of decoding, which fits a usual command up to its value, and the steps' growth. */
+/** The steps of decoding. The first fits a usual command up to its value. */
 const DECODED = { firstBytes: 256, growth: 8, bytesMax: 1024 * 1024 };
 const STAR = 0x2a;
 const DOLLAR = 0x24;
