@@ -52,6 +52,19 @@ function readEscaped(bytes: TextBytes, start: number, end: number): string {
   return parts.join("") + bytes.utf8Slice(from, end);
 }
 
+/** Returns the length of the string that `readKey` would return. */
+export function unitsOfKey(bytes: Uint8Array, start: number, end: number): number {
+  let units = 0;
+  for (let at = start; at < end; at++) {
+    const byte = bytes[at] as number;
+    if (byte === MARK) at += 1;
+    // The first of four bytes starts a surrogate pair, and 10xxxxxx continues a character.
+    else if (byte >= 0xf0) units += 1;
+    if (byte >> 6 !== 0b10) units += 1;
+  }
+  return units;
+}
+
 /** Whether these bytes are a valid encoded key, as `writeKey` produces. */
 export function isPackedKey(bytes: TextBytes, start: number, end: number): boolean {
   if (isUtf8Between(bytes, start, end)) return true;

@@ -228,8 +228,11 @@ class LeaderEngine implements Engine {
 
   /** Overlaps the cache misses of a pipeline's lookups, which would otherwise come one by one. */
   #prefetch(operations: readonly Operation[]): void {
-    if (operations.length > 1 && readsKey(operations[0] as Operation)) {
-      this.#leader.replica.prefetchReads(operations);
+    if (operations.length < 2) return;
+    const { memory, replica } = this.#leader;
+    // In a cache, even a blind write looks its key up, for its size or for an expired value.
+    if (readsKey(operations[0] as Operation) || memory.tight || replica.expiringKeys > 0) {
+      replica.prefetchReads(operations);
     }
   }
 

@@ -135,6 +135,10 @@ export class KeyEvents {
     return { partition, epoch, start: this.#start, sequence, ageMs, state };
   }
 
+  get isOn(): boolean {
+    return this.#flags !== "";
+  }
+
   stop(): void {
     this.#sink?.closed(this);
   }

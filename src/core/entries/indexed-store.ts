@@ -158,11 +158,14 @@ export class IndexedStore {
 
   remove(key: string): void {
     const current = this.store.find(key);
-    if (current === NO_RECORD) return;
-    this.#takeOut(current);
-    this.collections.remove(current);
-    this.store.remove(current);
-    this.usage?.moved(current);
+    if (current !== NO_RECORD) this.removeRecord(current);
+  }
+
+  removeRecord(number: number): void {
+    this.#takeOut(number);
+    this.collections.remove(number);
+    this.store.remove(number);
+    this.usage?.moved(number);
   }
 
   *compacting(): Generator<undefined> {

@@ -15,7 +15,7 @@
 import { invariant } from "#base/invariant.ts";
 import { madeProgress } from "#base/work/progress.ts";
 import { type Survivors, survivorsOf } from "./flush-survivors.ts";
-import type { Entry, Write } from "./formats/entry.ts";
+import type { Entry } from "./formats/entry.ts";
 import type { ImageReader, ImageWriter } from "./formats/image.ts";
 import {
   type ChangeListener,
@@ -30,6 +30,7 @@ import type { KeyRange } from "./key-walk.ts";
 import type { EvictionScope } from "./keys/databases.ts";
 import { ReplicaReads } from "./replica-reads.ts";
 import type { EntryStore, LoadOrder } from "./store/entry-store.ts";
+import type { Victims } from "./victims.ts";
 
 export interface ListOptions extends KeyRange {
   /** At most this many entries, ≥ 1. */
@@ -215,10 +216,10 @@ export class Replica extends ReplicaReads {
    * Deletes live keys under this sequence number, without tombstones. Whoever has read the replica
    * only up to an earlier number must start again.
    */
-  discard(removals: readonly Write[], sequence: number): void {
+  discard(victims: Victims, sequence: number): void {
     invariant(!this.isBeingRead, "no reader misses the keys that are discarded");
-    for (const { key } of removals) this.forget(key);
-    this.data.changedKeys += removals.length;
+    victims.remove();
+    this.isDirty = true;
     this.removals.keys.raise(sequence);
     this.raiseHorizon(sequence);
   }

@@ -65,9 +65,9 @@ export class Proposals {
     };
     // A single node's evictions may bypass `propose`.
     const proposeEviction = leader.proposeEviction.bind(leader);
-    leader.proposeEviction = (tombstones) => {
-      if (leader.isSingle) this.#checkRemovals(leader, tombstones);
-      proposeEviction(tombstones);
+    leader.proposeEviction = (victims) => {
+      if (leader.isSingle) this.#checkRemovals(leader, victims.tombstones);
+      proposeEviction(victims);
     };
   }
 

@@ -8,6 +8,7 @@ import type { TaskRunner } from "#base/work/tasks.ts";
 import type { Entry, Write } from "../../entries/formats/entry.ts";
 import type { GroupMetadata } from "../../entries/group/group-metadata.ts";
 import type { Replica } from "../../entries/replica.ts";
+import type { Victims } from "../../entries/victims.ts";
 import type { MemoryPressure } from "../api/memory.ts";
 import type { CommitTimes } from "../protocol/disk.ts";
 import type { DiskPressure } from "./disk-space.ts";
@@ -121,7 +122,7 @@ export interface Proposer {
    */
   deferEviction(evict: () => void): boolean;
   /** Like `propose`, for deletes of committed keys. In a deferred eviction, they leave no entry. */
-  proposeEviction(tombstones: readonly Write[]): void;
+  proposeEviction(victims: Victims): void;
   isCommitted(sequence: number): boolean;
   /** Resolves once enough nodes have confirmed, after this call, that this node is the leader. */
   confirmLeadership(): Promise<void>;

@@ -35,6 +35,10 @@ export class Waiters implements WaitLists {
     this.submit = submit;
   }
 
+  get isEmpty(): boolean {
+    return this.#lists.size === 0;
+  }
+
   get awaitedKeys(): string[] {
     return [...this.#lists.keys()];
   }

@@ -13,7 +13,7 @@
  * padded size. Otherwise it is written elsewhere, and the old bytes become garbage.
  */
 
-import { readKey } from "#base/encoding/packed-keys.ts";
+import { readKey, unitsOfKey } from "#base/encoding/packed-keys.ts";
 import { chunkSizeIn } from "../collections/member-chunks.ts";
 import { isMemberKind, KIND_AT, PREFIX_LENGTH } from "../collections/member-entry.ts";
 import {
@@ -154,6 +154,11 @@ export class Records {
 
   key(number: number): string {
     return readKey(this.#locate(number).bytes, this.#offset + HEADER, this.#bodyStart);
+  }
+
+  /** Like `key(number).length`, without decoding the key. */
+  keyUnits(number: number): number {
+    return unitsOfKey(this.#locate(number).bytes, this.#offset + HEADER, this.#bodyStart);
   }
 
   /** Loads the record's first cache lines. The result is meaningless. */

@@ -8,6 +8,7 @@
 
 import type { Proposer } from "../../contracts/interfaces/proposer.ts";
 import { toEntry, type Write } from "../../entries/formats/entry.ts";
+import type { Victims } from "../../entries/victims.ts";
 import type { SendingParts } from "./sender.ts";
 
 export class Discards {
@@ -40,11 +41,12 @@ export class Discards {
   }
 
   /** Returns false, and changes nothing, if the keys need tombstones. */
-  discard(removals: readonly Write[]): boolean {
+  discard(victims: Victims): boolean {
     if (!this.#isTurnEnding || !this.#isAllowed) return false;
-    const { leader, sender, clock } = this.#parts;
-    this.#proposer.observer?.wrote(removals, undefined, this.#proposer);
-    leader.acceptDiscard(removals, clock.longWork.sharedClock.nowMs());
+    const { leader, sender, clock, durable } = this.#parts;
+    this.#proposer.observer?.wrote(victims.tombstones, undefined, this.#proposer);
+    const removals = durable ? victims.tombstones : [];
+    leader.acceptDiscard(victims, clock.longWork.sharedClock.nowMs());
     sender.discarded(removals.map(({ key }) => key));
     this.#last = { removals, sequence: leader.sequence };
     return true;

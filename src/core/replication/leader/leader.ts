@@ -37,6 +37,7 @@ import {
   stableQuorum,
 } from "../../entries/group/quorum-entry.ts";
 import type { Replica } from "../../entries/replica.ts";
+import type { Victims } from "../../entries/victims.ts";
 import { assertRule } from "../assert-rule.ts";
 import {
   FOLLOWERS_MAX,
@@ -300,14 +301,14 @@ export class Leader<Waiter> {
   }
 
   /** Like `accept` for deletes that leave no entry, and so can't be sent to a follower. */
-  acceptDiscard(removals: readonly Write[], nowMs: number): void {
+  acceptDiscard(victims: Victims, nowMs: number): void {
     assertRule(
       this.#followers.every(({ removed }) => removed),
       "only a single node discards keys",
     );
     this.#sequence += 1;
     const sequence = this.#sequence;
-    this.#replica.discard(removals, sequence);
+    this.#replica.discard(victims, sequence);
     const required = this.#quorum.writes;
     this.#pending.add({ sequence, required, acceptedAtMs: nowMs, bytes: 0, waiter: undefined });
   }

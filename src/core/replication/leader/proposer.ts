@@ -19,6 +19,7 @@ import type { CommitTimes } from "../../contracts/protocol/disk.ts";
 import type { Entry, Write } from "../../entries/formats/entry.ts";
 import { isStable } from "../../entries/group/quorum-entry.ts";
 import type { Replica } from "../../entries/replica.ts";
+import type { Victims } from "../../entries/victims.ts";
 import { assertRule } from "../assert-rule.ts";
 import { Discards } from "./discards.ts";
 import { GroupMemory } from "./group-memory.ts";
@@ -112,10 +113,10 @@ export class LeaderProposer implements Proposer {
     return this.discards.defer(evict);
   }
 
-  proposeEviction(tombstones: readonly Write[]): void {
-    if (this.discards.discard(tombstones)) return;
-    this.propose(tombstones, undefined);
-    this.memory.leftTombstones(tombstones.length);
+  proposeEviction(victims: Victims): void {
+    if (this.discards.discard(victims)) return;
+    this.propose(victims.tombstones, undefined);
+    this.memory.leftTombstones(victims.size);
   }
 
   isCommitted(sequence: number): boolean {

@@ -14,6 +14,7 @@ import { stableQuorum } from "#core/entries/group/quorum-entry.ts";
 import { ALL_DATABASES } from "#core/entries/keys/databases.ts";
 import { isInternal } from "#core/entries/keys/internal-keys.ts";
 import { Replica } from "#core/entries/replica.ts";
+import type { Victims } from "#core/entries/victims.ts";
 import { Leader } from "#core/replication/leader/leader.ts";
 
 export const DEADLINE_MS = 5_000;
@@ -124,7 +125,7 @@ export class ManualLeader implements Proposer {
     return false;
   }
 
-  proposeEviction(tombstones: readonly Write[]): void {
+  proposeEviction({ tombstones }: Victims): void {
     this.propose(tombstones, undefined);
   }
 

@@ -70,6 +70,7 @@ function contentsOf(replica: Replica) {
   const { collections, keys, internalKeys, tombstones, tombstoneBytes, bytes, newest } = replica;
   const byVersion = replica.above(0, ALL, ALL);
   const names = Array.from(replica.all(), ({ key }) => key).sort();
+  const evictable = replica.evictable({ databases: [0, 3], needsTtl: false });
   return {
     entries: names.map((key) => replica.get(key)),
     sorted: [...replica.sorted()].filter((entry) => entry?.value !== undefined),
@@ -80,9 +81,8 @@ function contentsOf(replica: Replica) {
     expired: replica.expiredKeys(500, ALL).sort(),
     expiredInternal: replica.expiredInternalKeys(500, ALL).sort(),
     expiredFields: replica.expiredFields(500, ALL).sort(),
-    evictable: Array.from(
-      replica.evictable({ databases: [0, 3], needsTtl: false }).leastUsed(0, 2 ** 20),
-      ({ key }) => key,
+    evictable: Array.from(evictable.leastUsed(0, 2 ** 20), (number) =>
+      evictable.keyOf(number),
     ).sort(),
     databases: [0, 3].map((database) => replica.databaseStats(database, () => 0)),
     counts: [keys, internalKeys, tombstones, tombstoneBytes, bytes, newest, collections.keys],

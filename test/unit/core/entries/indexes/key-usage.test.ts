@@ -1,5 +1,6 @@
 /** The marks that order keys by their use. */
 import { expect, test } from "bun:test";
+import { countedBytes } from "#core/entries/counted-bytes.ts";
 import { Replica } from "#core/entries/replica.ts";
 
 const SCOPE = { databases: [0], needsTtl: false };
@@ -16,7 +17,8 @@ function replicaWith(count: number, name = (at: number) => `k${at}`) {
 }
 
 function leastUsed(replica: Replica): string[] {
-  return Array.from(replica.evictable(SCOPE).leastUsed(0, 256), ({ key }) => key);
+  const evictable = replica.evictable(SCOPE);
+  return Array.from(evictable.leastUsed(0, 256), (number) => evictable.keyOf(number));
 }
 
 test("a key keeps its mark when compaction gives it another number", () => {
@@ -54,6 +56,15 @@ test.each([
   while (replica.usage?.hasUnsent) sizes.push(replica.usage.take().length);
   expect([sizes.reduce((sum, size) => sum + size), sizes[0]]).toEqual(totalAndFirst);
 });
+
+test.each(["plain", "é€", "😀", "\udc80\udcff\udcbf"])(
+  "evicting %j frees what its write was charged",
+  (key) => {
+    const evictable = replicaWith(1, () => key).replica.evictable(SCOPE);
+    const freed = Array.from(evictable.leastUsed(0, 1), (number) => evictable.bytesOf(number));
+    expect(freed).toEqual([countedBytes({ key, value: "1" })]);
+  },
+);
 
 test("internal keys are never evictable", () => {
   const { replica } = replicaWith(3, (at) => ["\0kvnode\0x", "a", "\0"][at] as string);
