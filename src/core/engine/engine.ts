@@ -138,6 +138,9 @@ class LeaderEngine implements Engine {
 
   executeAtOnce(transaction: Transaction, timing: Timing): Promise<TransactionAnswer> | undefined {
     if (transaction.operations.some(this.#mayServeWaiter)) return undefined;
+    // A full group judges each write by its own growth, which other writes must not offset.
+    const { memory } = this.#leader;
+    if (memory.full && memory.eviction === "none") return undefined;
     const request = new TransactionRequest(transaction, this.#leader, undefined, timing);
     request.makeImmediate();
     this.#prefetch(transaction.operations);

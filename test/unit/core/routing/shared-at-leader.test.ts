@@ -12,6 +12,7 @@ import type { Interpreter } from "#core/engine/interpreter.ts";
 import { createForwardingService } from "#core/routing/group/service.ts";
 import { createInterpreter } from "#server/redis/interpreter/interpreter.ts";
 import { MemoryCluster } from "../../../support/in-process/memory-cluster.ts";
+import { ManualLeader } from "../engine/manual-leader.ts";
 import { operationsOf, redisServer } from "../engine/redis-leader.ts";
 
 const ROUND_MS = 50;
@@ -117,6 +118,15 @@ test("an abandoned write is dropped, and the others are not", async () => {
   expect(first?.sequence).toBeUndefined();
   expect(third?.sequence).toBe(second?.sequence as number);
   expect(["a", "b", "c"].map(valueAt)).toEqual([undefined, "1", "1"]);
+});
+
+test("in a full group, a write that shrinks a value makes no room for another", async () => {
+  const leader = new ManualLeader();
+  await leader.finish(leader.redis(put("large", "1".repeat(1_000))));
+  Object.assign(leader.memory, { tight: true, full: true });
+  const both = writeOf(put("large"), put("new"));
+  expect(leader.engine.executeAtOnce(both, new Timing())).toBeUndefined();
+  expect(leader.replica.get("new")).toBeUndefined();
 });
 
 test("without a quorum, each write is indeterminate and none is repeated", async () => {
