@@ -7,7 +7,7 @@
  */
 import type { GroupFollower } from "./group-follower.ts";
 
-/** A follower is under load if it had more turns than this between its last two ticks. */
+/** A follower is under load once it has had more turns than this between two ticks. */
 export const BUSY_TURNS = 100;
 /** The work is due once this much has arrived from the leader: about 200 entries of 100 bytes. */
 export const POSTPONED_BYTES_MAX = 32 * 1024;
@@ -28,7 +28,7 @@ export class UpkeepPace {
   /** Called at the end of each turn. */
   postpones({ leadership, core }: GroupFollower, roomBytes: number): boolean {
     if (leadership === undefined) return false;
-    this.#turns += 1;
+    if (++this.#turns > BUSY_TURNS) this.#isBusy = true;
     const { receivedBytes } = leadership.link;
     // The difference is negative on a new link.
     const isLittle = Math.abs(receivedBytes - this.#doneAtBytes) < POSTPONED_BYTES_MAX;

@@ -16,7 +16,7 @@ export const RUNTIME_ENVIRONMENT = {
 
 /**
  * Makes the runtime's last compiler tier wait about 16 times as long as usual. Each node compiles
- * the same code, which takes a third of the CPU time of a lab's first 40,000 writes. Its nodes share
- * one machine, and mostly stop before the faster code has repaid that.
+ * the same code, which takes a third of the CPU time of a lab's first 40,000 writes. Its nodes
+ * share one machine, and mostly stop before the faster code has repaid that.
  */
 export const LATE_OPTIMIZATION = { BUN_JSC_thresholdForFTLOptimizeAfterWarmUp: "1000000" } as const;

@@ -17,7 +17,7 @@ async function startBusyGroup(roomBytes: number) {
     void group.write(key, value);
     await group.clock.advance(TICK_MS / (2 * BUSY_TURNS));
   }
-  for (let turn = 0; turn < 4.5 * BUSY_TURNS; turn++) await write(`early ${turn}`);
+  for (let turn = 0; turn < 2.5 * BUSY_TURNS; turn++) await write(`early ${turn}`);
   await write("large", JSON.stringify("x".repeat(POSTPONED_BYTES_MAX)));
   const uncountedBytes = () => node.group.replica.bytes - node.memory.dataBytes;
   return { group, service, write, uncountedBytes };
