@@ -62,7 +62,7 @@ function library(name, path) {
 const PURE_BASE = inBase(
   "databases|arrays|codec|collection-types|deadline-heap|invariant|errors|hash|utf8|terms|" +
     "binary-keys|packed-keys|block-list|bytes|duration|eviction|tasks|integers|progress|value-bytes|" +
-    "hash-slot|loopback|words|until",
+    "hash-slot|loopback|received-bytes|words|until",
 );
 
 /** The core replication logic. It depends only on its inputs, so a seed reproduces a run. */

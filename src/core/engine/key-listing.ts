@@ -15,7 +15,9 @@ import { databaseOf, storedKey } from "../entries/keys/databases.ts";
 import { covers, isInternal } from "../entries/keys/internal-keys.ts";
 import { compareKeys } from "../entries/keys/key-order.ts";
 import { OrderedKeys } from "./collections/ordered-keys.ts";
-import { AwaitsKeyOrder } from "./key-order-waits.ts";
+
+/** Discards a request's evaluation. The request runs again once the keys are in order. */
+export class AwaitsKeyOrder extends Error {}
 
 interface Lister {
   written(key: string): Write | undefined;

@@ -6,9 +6,6 @@ import { type KvError, refusal } from "#base/errors.ts";
 import type { Proposer } from "../contracts/interfaces/proposer.ts";
 import type { Request } from "./request.ts";
 
-/** Discards a request's evaluation. The request runs again once the keys are in order. */
-export class AwaitsKeyOrder extends Error {}
-
 export class KeyOrderWaits {
   readonly #leader: Proposer;
   readonly #submit: (request: Request) => void;
