@@ -3,6 +3,7 @@ import { expect, test } from "bun:test";
 import type { Proposer } from "#core/contracts/interfaces/proposer.ts";
 import { storedKey } from "#core/entries/keys/databases.ts";
 import { Replica } from "#core/entries/replica.ts";
+import type { Victims } from "#core/entries/victims.ts";
 import type { MemorySettings } from "#core/replication/resources/memory.ts";
 import { Proposals } from "./proposals.ts";
 
@@ -15,16 +16,32 @@ const ENTRIES = {
   "lasting in 7": { key: storedKey(7, "k") },
 };
 
-function removable(memory: Partial<MemorySettings>, isCommitted: boolean): string[] {
+type Removal = (leader: Proposer, tombstones: Victims["tombstones"]) => void;
+const REMOVALS: Removal[] = [
+  (leader, tombstones) => leader.propose(tombstones, undefined),
+  (leader, tombstones) => leader.proposeEviction({ tombstones } as Victims),
+];
+
+function removable(
+  memory: Partial<MemorySettings>,
+  isCommitted: boolean,
+  remove: Removal,
+): string[] {
   return Object.entries(ENTRIES).flatMap(([name, entry]) => {
     const replica = new Replica();
     replica.apply({ ...entry, value: "1", epoch: 1, sequence: 1 });
     const state = { replica, epoch: 1, sequence: 1, clockMs: () => NOW_MS };
-    const parts: Partial<Proposer> = { ...state, isCommitted: () => isCommitted, propose: () => 2 };
+    const parts: Partial<Proposer> = {
+      ...state,
+      isSingle: true,
+      isCommitted: () => isCommitted,
+      propose: () => 2,
+      proposeEviction: () => {},
+    };
     const leader = parts as Proposer;
     const broken: string[] = [];
     new Proposals(memory, (rule) => broken.push(rule)).observe(leader);
-    leader.propose([{ key: entry.key, value: undefined }], undefined);
+    remove(leader, [{ key: entry.key, value: undefined }]);
     return broken.includes("evicted") ? [] : [name];
   });
 }
@@ -37,6 +54,8 @@ test.each<[Partial<MemorySettings>, string[]]>([
   [{ eviction: "lru", evictionDatabases: [7] }, ["expired", "expiring in 7", "lasting in 7"]],
   [{ eviction: "lru", evictionDatabases: [0] }, ["expired", "expiring", "lasting"]],
 ])("with %j, a leader may remove only the committed keys %j", (memory, names) => {
-  expect(removable(memory, true)).toEqual(names);
-  expect(removable(memory, false)).toEqual([]);
+  for (const remove of REMOVALS) {
+    expect(removable(memory, true, remove)).toEqual(names);
+    expect(removable(memory, false, remove)).toEqual([]);
+  }
 });
