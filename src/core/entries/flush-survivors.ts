@@ -8,8 +8,7 @@ import { parseMetadata } from "./collections/metadata.ts";
 import type { Entry } from "./formats/entry.ts";
 import { QUORUM_KEY } from "./group/quorum-entry.ts";
 import { ENTRY_BYTES, type IndexedStore } from "./indexed-store.ts";
-import { KeyRanks } from "./key-ranks.ts";
-import { ALL_DATABASES, DATABASE_PREFIX, storedKey } from "./keys/databases.ts";
+import { ALL_DATABASES, DATABASE_PREFIX } from "./keys/databases.ts";
 import { INTERNAL_PREFIX } from "./keys/internal-keys.ts";
 import { AFTER_ALL } from "./store/collection-index.ts";
 
@@ -38,14 +37,12 @@ export interface Survivors {
 /**
  * Returns the entries that survive a flush: all except tombstones, the hidden keys of flushed
  * databases, and collection members that no surviving key owns. Returns undefined if no flush of a
- * whole database hides a key, if the survivors are too many to copy, or if finding them needs the
- * key order, and that is missing.
+ * whole database hides a key, or if the survivors are too many to copy.
  */
 export function survivorsOf(data: IndexedStore): Survivors | undefined {
   const { store, records, tombstones, collections, flushedKeys } = data;
   const expectedKeys = store.size - tombstones.size - collections.members - flushedKeys;
   if (flushedKeys === 0 || expectedKeys > SURVIVORS_MAX.entries) return undefined;
-  if (store.unordered.size > 0 && unflushedDatabases(data).length > 0) return undefined;
   const keys = [...keysOf(data)];
   // Give up if the count differs, because a key outside all known ranges would be lost.
   if (keys.length !== expectedKeys) return undefined;
@@ -62,22 +59,17 @@ export function survivorsOf(data: IndexedStore): Survivors | undefined {
 
 /** Yields the record numbers of the internal keys, and of the client keys that the flush leaves. */
 function* keysOf(data: IndexedStore): Generator<number> {
-  const { store, sinceFlush, byVersion } = data;
+  const { store, live, sinceFlush, byVersion } = data;
   for (const [from, to] of INTERNAL_RANGES) {
     const end = store.rank(to);
     for (let rank = store.rank(from); rank < end; rank++) yield store.numberAt(rank);
   }
-  for (const database of unflushedDatabases(data)) {
-    const ranks = new KeyRanks(data, storedKey(database, ""));
-    for (let rank = 0; rank < ranks.size; rank++) yield ranks.numberAt(rank);
+  // Avoid the key order, because building it would sort all the flushed keys.
+  const databases = ALL_DATABASES.filter((it) => sinceFlush.of(it) === undefined);
+  for (const numbers of live.numbersIn({ databases, needsTtl: false })) {
+    for (let rank = 0; rank < numbers.size; rank++) yield numbers.numberAt(rank);
   }
   yield* sinceFlush.numbers(byVersion);
-}
-
-function unflushedDatabases({ live, sinceFlush }: IndexedStore): number[] {
-  return ALL_DATABASES.filter(
-    (it) => sinceFlush.of(it) === undefined && live.countsOf(it).keys > 0,
-  );
 }
 
 function* withMembers({ store, records, collections }: IndexedStore, number: number) {

@@ -108,10 +108,7 @@ export class FlushSweep {
     if (!leader.isSingle || leader.commitWatermark < leader.sequence || replica.isBeingRead) return;
     this.#mayDrop = false;
     const awaited = this.#waiters.awaitedKeys.filter((key) => replica.sequenceOf(key) > 0);
-    if (!leader.dropFlushed()) {
-      this.#mayDrop = !replica.indexes.hasKeyOrder;
-      return;
-    }
+    if (!leader.dropFlushed()) return;
     const gone = awaited.filter((key) => replica.sequenceOf(key) === 0);
     this.#waiters.written(gone.map((key) => ({ key, value: undefined })));
   }

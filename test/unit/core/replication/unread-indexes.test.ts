@@ -71,13 +71,17 @@ test("a script that lists runs once, after a later write of its key", async () =
   expect(node.replica.get("runs")?.value).toBe("11");
 });
 
-test("a single node flushes all its keys without ordering them", async () => {
+test("a single node flushes a database without ordering any keys", async () => {
   const node = await unread();
+  node.database = 1;
+  await node.ask("SET lasting 1");
+  await node.ask("SET expiring 1 EX 1000");
+  node.database = 0;
   const { indexes } = node.replica;
   const built = spyOn(indexes, "whenBuilt");
   expect(await node.flush()).toBe("hidden");
   await node.untilUnmarked();
-  expect(node.replica.keys).toBe(0);
+  expect(node.replica.keys).toBe(2);
   expect(built).not.toHaveBeenCalled();
 });
 
@@ -97,11 +101,9 @@ const READERS: Record<string, (node: FlushingGroup) => Promise<void>> = {
     const deleting = node.leading.service.deletePrefix({ prefix: "old:180", signal: UNSTOPPABLE });
     expect(await node.outcome(deleting)).toBe(111);
   },
-  async "a flush beside another database"(node) {
-    node.database = 1;
+  async "the sweep after a flush of a prefix"(node) {
     await node.ask("SET kept 1");
-    node.database = 0;
-    await node.flush();
+    await node.flush({ prefix: "old:" });
     await node.untilUnmarked();
     expect(node.replica.keys).toBe(1);
   },
