@@ -15,7 +15,7 @@ const { nodes, directory } = redisNodes();
 const { tokens, tls, authority } = nodes.credentials;
 const ADMIN = { KVNODE_TOKEN: tokens.admin, KVNODE_CA: tls.TLS_CA };
 const VALUE = "hidden".repeat(10_000);
-const SLOW = ["EVAL", "for i = 1, 3e6 do end", "1", "report"];
+const SLOW = ["EVAL", "for i = 1, 1e7 do end", "1", "report"];
 
 async function dialAdmin(node: GroupNode, name = "") {
   const wire = dial(node, { ca: authority.cert });
@@ -121,8 +121,11 @@ describe.each(["group", "partitioned cluster"])("a %s with TLS and tokens", (kin
     let uploads = 0;
     await using _ = repeat(
       () => first.pipelined(times(50, () => "GET hot:1")),
-      () => second.ask(["SET", `blob/${uploads++ % 20}`, VALUE]),
-      () => third.ask(SLOW),
+      // Take turns, because a write that waits for the script is as slow as the script.
+      async () => {
+        await second.ask(["SET", `blob/${uploads++ % 20}`, VALUE]);
+        expect(await third.ask(SLOW)).toBe("$-1\r\n");
+      },
     );
     const { nodes: counted, keys, prefixes, commands, clients } = await top(`--node ${entry.url}`);
     expect(counted.map(({ requests }) => requests > 0)).toEqual([true, true, true]);
