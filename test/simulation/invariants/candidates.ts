@@ -43,15 +43,13 @@ export class Candidates {
     if (message.type !== "state" || process.node.settings.failoverMs === undefined) {
       return;
     }
-    const { record, waitsFor, follower, roles } = process.node.group;
+    const { record, waitsFor, follower } = process.node.group;
     // A manual campaign reports an election in progress from its start.
     const isInPreVote = waitsFor !== undefined && waitsFor.message !== VOTING;
     const { epoch, replica, watermark } = follower.core.contents;
     const other = message.voteState;
     const lag = other.watermark - Math.max(watermark, replica.newest);
-    // A named successor lacks at most what its predecessor's simulated delay has held back.
-    const lags = lag > FAR_BEHIND && roles.candidate?.campaign.successor !== true;
-    const isAhead = other.syncedEpoch > epoch || (other.syncedEpoch === epoch && lags);
+    const isAhead = other.syncedEpoch > epoch || (other.syncedEpoch === epoch && lag > FAR_BEHIND);
     // A member that is being added or removed would not campaign.
     const { membership } = other.quorum;
     const mayLead =
