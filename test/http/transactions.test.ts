@@ -1,6 +1,6 @@
 /** Preconditions, increments, TTLs and batches, over HTTP on a group of real nodes. */
 import { afterAll, describe, expect, test } from "bun:test";
-import { call } from "../support/http/call.ts";
+import { type Answer, call } from "../support/http/call.ts";
 import { untilReplicated } from "../support/http/until-replicated.ts";
 import { startHttpGroup } from "../support/in-process/http-group.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
@@ -137,6 +137,21 @@ describe("a batch", () => {
     expect([refused.status, refused.body.key]).toEqual([412, "text"]);
     expect((await batch({ do: [...writes, { add: "text" }] })).status).toBe(400);
     expect((await get("half")).status).toBe(404);
+  });
+
+  test("can require that an absent key was not written and deleted again", async () => {
+    const create = (unchangedSince: unknown) =>
+      batch({
+        if: [{ key: "brief", exists: false, unchangedSince }],
+        do: [{ put: "brief", value: 1 }],
+      });
+    const sequenceOf = ({ body }: Answer) => Number(body.version.split(".")[1]);
+    const before = sequenceOf(await put("earlier", 0));
+    await put("brief", 0);
+    const deleted = sequenceOf(await call("DELETE", `${url}/kv/brief`));
+    expect(await create(before)).toMatchObject({ status: 412, body: { key: "brief" } });
+    expect((await create("1.1")).status).toBe(400);
+    expect((await create(deleted)).status).toBe(200);
   });
 });
 

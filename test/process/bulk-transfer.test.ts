@@ -84,7 +84,8 @@ test("a follower that is filled under writes equals its leader, also after resta
   await follower.untilPrinted("node.started");
   expect((await follower.stop()).code).toBe(0);
   expect(filesOf(follower)).toEqual(files);
-  expect(logged(follower, "image.saved")).toEqual([]);
+  expect(logged(follower, "image.unsaved")).toEqual([]);
+  expect(logged(follower, "image.saved")).toHaveLength(1);
 
   for (const signal of ["SIGKILL", "SIGTERM", "SIGKILL"] as const) {
     follower = nodes.start(follower.env);

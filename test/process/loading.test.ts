@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { dial, redisNodes } from "../redis/nodes.ts";
 import { OK, times } from "../redis/wire.ts";
 import type { Answer } from "../support/http/call.ts";
+import { untilFormed } from "../support/http/until-answer.ts";
 import { freePort } from "../support/processes/free-port.ts";
 import { logged } from "../support/processes/guarded-nodes.ts";
 import type { GroupNode } from "../support/processes/kvnode-process.ts";
@@ -114,6 +115,7 @@ test.if(LONG_SUITE)("a worker answers while it loads its partitions", async () =
   });
   const first = nodes.start({ ...shared, NODE_ID: "w1", PORT, CONTROLLER, DATA_DIR: directory() });
   await nodes.ready(first);
+  await untilFormed(CONTROLLER);
   await fill(first);
   await first.stop("SIGKILL");
 

@@ -4,6 +4,7 @@ import { readdirSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { expectExit } from "../support/checks/expect-outcome.ts";
 import { call } from "../support/http/call.ts";
+import { untilFormed } from "../support/http/until-answer.ts";
 import { start } from "../support/processes/beside-files.ts";
 import { freePort, freePorts, HOST } from "../support/processes/free-port.ts";
 import { logged } from "../support/processes/guarded-nodes.ts";
@@ -100,7 +101,8 @@ test("a worker is rebuilt, and a controller continues once its files are back", 
   const startWorker = (NODE_ID: string) => startIn({ ...shared, ...liveness, NODE_ID });
   const [first, ...others] = ["w1", "w2", "w3"].map(startWorker) as [GroupNode, ...GroupNode[]];
   await Promise.all([controller, first, ...others].map(waitUntilReady));
-  await waitUntil(async () => (await put(first, "a")).status === 200);
+  await untilFormed(controller.url);
+  expect((await put(first, "a")).status).toBe(200);
   remove(first);
   const { node } = await follow(first);
   await waitUntilReady(node);
@@ -122,6 +124,7 @@ test("a member, a worker and a controller save their data at a stop", async () =
   const joining = { ROLE: "worker", CONTROLLER: controller.url, REPLICAS: "1", PARTITIONS: "4" };
   const worker = startIn({ ...joining, ...liveness, NODE_ID: "w" });
   await Promise.all([...members, controller, worker].map(waitUntilReady));
+  await untilFormed(controller.url);
   for (const node of [members[0]!, worker]) {
     for (const key of "abcdef") await waitUntil(async () => (await put(node, key)).status === 200);
   }

@@ -5,7 +5,7 @@ import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { expectExit } from "../support/checks/expect-outcome.ts";
 import { call } from "../support/http/call.ts";
-import { untilBody } from "../support/http/until-answer.ts";
+import { untilBody, untilFormed } from "../support/http/until-answer.ts";
 import { freePort } from "../support/processes/free-port.ts";
 import {
   type GroupNode,
@@ -47,6 +47,7 @@ async function startTwo() {
   const controller = startController(join(root, "controller"));
   const workers = ["w1", "w2"].map((id) => startNode(workerEnv(id, controller, join(root, id))));
   await Promise.all([controller, ...workers].map(waitUntilReady));
+  await untilFormed(controller.url);
   return { root, controller, workers: workers as [GroupNode, GroupNode] };
 }
 
@@ -120,6 +121,7 @@ test("a worker of another cluster at a worker's address gets none of its request
   });
   const lost = startNode(lostEnv);
   await Promise.all([asked, lost].map(waitUntilReady));
+  await untilFormed(ours.url);
   await untilBody(`${asked.url}/status`, ({ upgraded }) => upgraded);
   let key = "";
   const writesAtLost = async () => {

@@ -4,6 +4,7 @@ import { cpSync, existsSync, readFileSync, rmSync, writeFileSync } from "node:fs
 import { join } from "node:path";
 import { dial, redisNodes } from "../redis/nodes.ts";
 import { OK, times } from "../redis/wire.ts";
+import { untilFormed } from "../support/http/until-answer.ts";
 import { freePort } from "../support/processes/free-port.ts";
 import { logged } from "../support/processes/guarded-nodes.ts";
 import type { GroupNode } from "../support/processes/kvnode-process.ts";
@@ -144,6 +145,7 @@ test("a worker starts from the image of its partitions", async () => {
   const { url: CONTROLLER } = nodes.start({ ...shared, ...controller });
   const first = nodes.start({ ...shared, NODE_ID: "w1", PORT, CONTROLLER, DATA_DIR: directory() });
   await nodes.ready(first);
+  await untilFormed(CONTROLLER);
   await fill(first);
   const before = await run(first, READS);
   await first.stop();

@@ -5,6 +5,7 @@ import { Redis } from "ioredis";
 import { storedBytes } from "#core/storage/database/data-directory.ts";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 import { RUNTIME_ENVIRONMENT } from "#tools/lab/cluster/runtime-environment.ts";
+import { untilFormed } from "../support/http/until-answer.ts";
 import { freePorts } from "../support/processes/free-port.ts";
 import {
   endProcesses,
@@ -76,6 +77,7 @@ async function start(shape: Shape, options: { durable: boolean; replicas?: numbe
     }),
   );
   await Promise.all(nodes.map(waitUntilReady));
+  if (shape !== "group") await untilFormed(`http://${controller}`);
   redis = new Redis(redisPort, "127.0.0.1");
   const emptyBytes = Math.max(...(await Promise.all(nodes.map(residentBytes))));
   await forAll(KEYS, (key) => redis.set(key, VALUE));

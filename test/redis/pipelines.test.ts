@@ -117,16 +117,23 @@ test("the SETs of one turn share a round, and each client has its own event and 
   const keys = ["a", "b", "c"];
   const wires = keys.map(() => open.use(dial(leader)));
   await Promise.all(wires.map((wire) => wire.ask("PING")));
-  // The stopped node finds all commands waiting when it continues.
-  leader.kill("SIGSTOP");
-  await Promise.all(wires.map((wire, at) => wire.send(encode(`SET ${keys[at]} 1`))));
-  leader.kill("SIGCONT");
-  for (const wire of wires) {
-    expect([await wire.reply(), await wire.ask("WAIT 1 0")]).toEqual([OK, ":1\r\n"]);
+  const expected = keys.map((key) => encode(`message __keyevent@0__:set ${key}`));
+  // The commands after the end of a time slice run alone, and a new or busy node can use up its
+  // slice on the first one. So a burst may not be shared, but each must have the same results.
+  let rounds = keys.length;
+  for (let burst = 0; burst < 50 && rounds > 1; burst++) {
+    // The stopped node finds all commands waiting when it continues.
+    leader.kill("SIGSTOP");
+    await Promise.all(wires.map((wire, at) => wire.send(encode(`SET ${keys[at]} ${burst}`))));
+    leader.kill("SIGCONT");
+    for (const wire of wires) {
+      expect([await wire.reply(), await wire.ask("WAIT 1 0")]).toEqual([OK, ":1\r\n"]);
+    }
+    const events = [await subscriber.reply(), await subscriber.reply(), await subscriber.reply()];
+    expect(events.toSorted()).toEqual(expected);
+    rounds = await roundsOf(leader, keys);
   }
-  expect(await roundsOf(leader, keys)).toBeLessThan(keys.length);
-  const events = [await subscriber.reply(), await subscriber.reply(), await subscriber.reply()];
-  expect(events.toSorted()).toEqual(keys.map((key) => encode(`message __keyevent@0__:set ${key}`)));
+  expect(rounds).toBe(1);
 });
 
 test("a transaction across partitions fails alone", async () => {

@@ -1,5 +1,6 @@
 /** This build meets running nodes that are too old for a rolling upgrade. */
 import { describe, expect, test } from "bun:test";
+import type { ControllerStatus } from "#core/contracts/api/status.ts";
 import type { Version } from "../../bench/guard/releases.ts";
 import { times } from "../redis/wire.ts";
 import { call } from "../support/http/call.ts";
@@ -30,7 +31,9 @@ async function upgradeInVain(fleet: Fleet, place: Place, advice = ADVICE): Promi
   await node.until(() => advice.test(node.stdout()), { what: `the advice of ${place.id}` });
   const isShown = async () => {
     const { stdout, stderr } = await runKvnode(["status", "--node", place.url]);
-    expect((stdout + stderr).replaceAll(/\s+/g, " ")).toMatch(advice);
+    const shown = (stdout + stderr).replaceAll(/\s+/g, " ");
+    expect(shown).toMatch(advice);
+    expect(shown).not.toContain("an older kvnode");
     return true;
   };
   await waitUntil(isShown, { what: "kvnode status to show the advice" });
@@ -127,6 +130,12 @@ describe.if(isAvailable)("a rolling upgrade is refused with advice that loses no
   );
 });
 
+function isOnlyCatchingUp({ partitions }: ControllerStatus, worker: Place): boolean {
+  const copies = partitions.flatMap(({ members }) => members).filter(({ id }) => id === worker.id);
+  const states = copies.map(({ state }) => state);
+  return states.includes("catching up") && !states.includes("synced");
+}
+
 describe.if(isAvailable)("an old node that returns to the upgraded ones", () => {
   const cases = byTier<Case[]>({ all: [["group", "0.7"]], long: EVERY_CASE });
 
@@ -153,6 +162,12 @@ describe.if(isAvailable)("an old node that returns to the upgraded ones", () => 
         expect(body.existed).toBe(true);
       } else expect(status).not.toBe(200);
       expect(await epochOf()).toBe(epoch);
+      if (kind === "cluster" && LEVELS[version] === LEVELS[PREVIOUS]) {
+        // The controller takes this for a worker of the last release. Its links are refused, so it
+        // never catches up, and the cluster can't settle while it runs.
+        await untilBody(`${url}/status`, (status) => isOnlyCatchingUp(status, late));
+        await fleet.end(late, "SIGKILL");
+      }
       await contents.check(others);
       await contents.add(others, PREVIOUS);
       await fleet.end(late, "SIGKILL");

@@ -6,6 +6,7 @@ import { expect } from "bun:test";
 import { times, Wire } from "../redis/wire.ts";
 import { runCommands } from "../support/data/redis-dataset.ts";
 import { untilStatus } from "../support/http/until-answer.ts";
+import { waitUntil } from "../support/runner/wait-until.ts";
 import type { Place } from "./fleet.ts";
 
 const FIELDS = times(100, (index) => `f${index}`).sort();
@@ -15,11 +16,15 @@ const TIMED = "f99";
 export async function storeTimedHash({ redisPort }: Place, name: string): Promise<string> {
   const key = `timed-${name}`;
   using wire = new Wire(redisPort);
-  const replies = await wire.oneByOne([
-    ["HSET", key, ...FIELDS.flatMap((field) => [field, field])],
-    `HEXPIRE ${key} 3600 FIELDS 1 ${TIMED}`,
-  ]);
-  expect(replies).toEqual([":100\r\n", "*1\r\n:1\r\n"]);
+  // A busy leader may refuse a command, which then has not run.
+  const untilRun = (command: string) =>
+    waitUntil(async () => {
+      const reply = await wire.ask(command);
+      return !reply.startsWith("-TRYAGAIN The leader is busy") && reply;
+    });
+  const pairs = FIELDS.map((field) => `${field} ${field}`).join(" ");
+  expect(await untilRun(`HSET ${key} ${pairs}`)).toBe(":100\r\n");
+  expect(await untilRun(`HEXPIRE ${key} 3600 FIELDS 1 ${TIMED}`)).toBe("*1\r\n:1\r\n");
   return key;
 }
 

@@ -81,6 +81,18 @@ export function syncDirectory(path: string): void {
   if (process.platform !== "win32") syncAndClose(openFile(path, "r"), syncIfPossible);
 }
 
+/** Like `syncDirectory`, on another thread and without flushing the drive on macOS. */
+export function syncDirectoryInBackground(path: string, done: (isSynced: boolean) => void): void {
+  if (process.platform === "win32") done(true);
+  else {
+    const handle = openFile(path, "r");
+    own.syncData(handle, (error) => {
+      closeSync(handle);
+      done(error === null || hasCode(error, NO_SYNC));
+    });
+  }
+}
+
 /**
  * Syncs a file or directory on another thread. On macOS, the calling thread then flushes the
  * drive's cache, as it does for each commit.

@@ -2,7 +2,7 @@
  * Divides the process's file descriptors between clients and the node itself. The system always
  * assigns the lowest free number, so a high one shows that few are left.
  */
-import { closeSync, openSync, readFileSync, readSync, statSync } from "node:fs";
+import { closeSync, openSync, readFileSync, statSync } from "node:fs";
 import { readdir } from "node:fs/promises";
 import { devNull } from "node:os";
 import { attempt } from "../attempt.ts";
@@ -18,7 +18,6 @@ export const FIRST_RESERVED = FILES_MAX - Math.ceil(OWN_FILES / 2);
 
 const SPARES = 8;
 const spares: number[] = [];
-let meter: (() => number) | undefined;
 
 /**
  * Opens a few spare file descriptors, because a burst of connections can use up all others.
@@ -64,26 +63,8 @@ export async function countOpenFiles(): Promise<number | undefined> {
  * The resident memory and the heap's size. The runtime opens a file to measure memory, so while no
  * descriptor is free, these functions return their last result.
  */
-export const residentBytes = orLast(() => {
-  meter ??= keptMeter() ?? process.memoryUsage.rss;
-  return meter();
-});
+export const residentBytes = orLast(process.memoryUsage.rss);
 export const heapBytes = orLast(() => process.memoryUsage().heapUsed);
-
-/**
- * Measures the resident memory on Linux through a file that stays open. That takes a quarter of the
- * runtime's time, and a full cache measures for every thousand writes.
- */
-function keptMeter(): (() => number) | undefined {
-  const file = attempt(() => openSync("/proc/self/statm", "r"));
-  if (file === undefined) return undefined;
-  const line = Buffer.alloc(64);
-  const pages = () =>
-    Number(line.toString("latin1", 0, readSync(file, line, 0, line.length, 0)).split(" ")[1]);
-  // No API reports the size of a page, which is a power of two.
-  const pageBytes = 2 ** Math.round(Math.log2(process.memoryUsage.rss() / pages()));
-  return Number.isFinite(pageBytes) ? () => pages() * pageBytes : undefined;
-}
 
 function orLast(measure: () => number): () => number {
   let last = 0;

@@ -72,6 +72,14 @@ export function readMs(text: unknown, bare?: Unit): number | undefined {
   return amount === undefined || unit === undefined ? undefined : durationMs(amount, unit);
 }
 
+/** Like `readMs`, with days. */
+export function readSpan(text: string): number | undefined {
+  const [, days, rest] = /^(\d+(?:\.\d+)?) ?d(?:ays?)? ?(.*)$/i.exec(text.trim()) ?? [];
+  if (days === undefined) return readMs(text);
+  const restMs = rest ? readMs(rest) : 0;
+  return restMs === undefined ? undefined : durationMs(24 * Number(days), "h") + restMs;
+}
+
 /** Converts an amount to milliseconds without floating-point noise: 0.1s is exactly 100. */
 export function durationMs(amount: number, unit: Unit): number {
   return withoutNoise(amount * UNIT_MS[unit]);

@@ -40,7 +40,7 @@ export function partitionStatus(state: ClusterState, partition: Partition): Part
     members: membersOf(view),
     state: condition,
     missing,
-    needed: Math.min(missing.length, neededOf(view, condition)),
+    needed: Math.min(missing.length, neededOf(view, condition, missing)),
   };
 }
 
@@ -86,13 +86,24 @@ function missingOf(view: PlannerView): string[] {
   return [...new Set(missing.map((copy) => copy.worker))];
 }
 
-function neededOf(view: PlannerView, condition: PartitionState): number {
+function neededOf(
+  view: PlannerView,
+  condition: PartitionState,
+  missing: readonly string[],
+): number {
   const { assignment, lead, state } = view;
   if (condition === "lost") {
     return missingForElection(view).needed;
   }
-  const synced = assignment.members.filter((copy) => isSynced(view, copy)).length;
-  return lead === undefined ? 0 : Math.max(0, state.identity.writeQuorum - synced);
+  if (lead === undefined) {
+    return 0;
+  }
+  // A member that is about to sync with its primary needs no help from the missing ones.
+  const willSync = (copy: AssignedReplica) =>
+    !missing.includes(copy.worker) &&
+    (!lead.open || lead.followers.some((one) => isCopy(one, copy) && one.connected));
+  const able = assignment.members.filter((copy) => isSynced(view, copy) || willSync(copy));
+  return Math.max(0, state.identity.writeQuorum - able.length);
 }
 
 function membersOf(view: PlannerView): MemberView[] {

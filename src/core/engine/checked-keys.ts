@@ -12,6 +12,11 @@ const SEARCHED_MAX = 8;
 const NO_KEYS: readonly string[] = [];
 
 export class CheckedKeys {
+  /**
+   * If a full collection finds no instance, the runtime forgets the class's shape. From then on,
+   * each call of the compiled `reset` falls back to slow code.
+   */
+  static readonly survivor = new CheckedKeys();
   /** The command's first key, and usually its only one. Empty if the command has no keys. */
   #first = "";
   #declared = NO_KEYS;
@@ -23,6 +28,16 @@ export class CheckedKeys {
     const isOne = typeof keys === "string";
     this.#first = isOne ? keys : (keys[0] ?? "");
     this.#declared = isOne ? NO_KEYS : keys;
+    this.#all = undefined;
+  }
+
+  /**
+   * Starts a command that has declared no keys. Passing `reset` a constant instead would make the
+   * runtime discard the caller's compiled code again and again.
+   */
+  clear(): void {
+    this.#first = "";
+    this.#declared = NO_KEYS;
     this.#all = undefined;
   }
 

@@ -22,7 +22,17 @@ export function checkConditions(
     const item = value === undefined ? view.live(view.header(key)) : view.get(key);
     if (value !== undefined && isCollection(item?.type)) throw wrongType(key);
     if (!holds(condition, item)) throw conditionFailed(key, view.get(key));
+    if (item === undefined && missesRemoval(condition, replica)) throw mayHaveChanged(key);
   }
+}
+
+/**
+ * Whether `unchangedSince` may have overlooked the removal of this absent key. A flushed or expired
+ * value keeps its sequence number until it is deleted. With `exists`, the client expects no value.
+ */
+function missesRemoval({ key, exists, unchangedSince }: Condition, replica: Replica): boolean {
+  if (unchangedSince === undefined || exists !== undefined) return false;
+  return replica.isHidden(key) || replica.expiryOf(key) !== undefined;
 }
 
 /**
@@ -40,12 +50,12 @@ function checkUnchanged(conditions: readonly Condition[], view: View, replica: R
     if (unchangedSince === undefined || view.absentKeys?.isUnchanged(key, unchangedSince)) {
       continue;
     }
-    if ((replica.sequenceOf(key) || removedAt(key)) > unchangedSince) {
-      throw refusal("condition_failed", "The key may have changed; read it and try again.", {
-        key,
-      });
-    }
+    if ((replica.sequenceOf(key) || removedAt(key)) > unchangedSince) throw mayHaveChanged(key);
   }
+}
+
+function mayHaveChanged(key: string): KvError {
+  return refusal("condition_failed", "The key may have changed; read it and try again.", { key });
 }
 
 /**

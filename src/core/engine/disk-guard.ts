@@ -8,7 +8,7 @@ import type { Write } from "../entries/formats/entry.ts";
 import type { ByKey } from "./by-key.ts";
 import { growthOf, hasRemoved } from "./growth.ts";
 import type { Request } from "./request.ts";
-import { AwaitsRoom } from "./room-waits.ts";
+import { AwaitsRoom, requireOwnTransaction } from "./room-waits.ts";
 import type { View } from "./view.ts";
 
 /** The share of the reserve that each kind of request must leave free. */
@@ -42,6 +42,7 @@ export function admitToDisk(request: Request, admission: Admission): void {
     diskRoom.take(fullCost);
     return;
   }
+  requireOwnTransaction(request);
   const share = shareOf(admission);
   // A removal (share 0) needs no new table space, because its rows replace larger ones. Count its
   // log record twice, so that the checkpoint has the same amount of space to work in.

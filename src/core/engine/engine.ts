@@ -35,7 +35,7 @@ import { KeyQueues, type Ticket } from "./key-queues.ts";
 import { MemoryGuard } from "./memory-guard.ts";
 import { Receipts } from "./once/receipts.ts";
 import { SettleRequest } from "./once/settle-request.ts";
-import { readsKey } from "./operations/table.ts";
+import { handlerOf, readsKey } from "./operations/table.ts";
 import { Polls } from "./polls.ts";
 import { type Request, rejectOrThrow } from "./request.ts";
 import { RoomWaits } from "./room-waits.ts";
@@ -152,7 +152,7 @@ class LeaderEngine implements Engine {
   }
 
   isBrief(operation: Operation): boolean {
-    if (operation.do !== "call") return !readsKey(operation);
+    if (operation.do !== "call") return handlerOf(operation.do).brief === true;
     return this.#parts.interpreter.isBrief?.(operation) === true;
   }
 

@@ -22,7 +22,7 @@ export interface Ticket {
 }
 
 export class KeyQueues {
-  readonly #queues = new Map<string, Ticket[]>();
+  #queues = new Map<string, Ticket[]>();
   #places = 0;
   #firstRepeated: Ticket | undefined;
 
@@ -63,6 +63,8 @@ export class KeyQueues {
       if (next === undefined) this.#queues.delete(key);
       else if (--next.behind === 0) first.push(next);
     }
+    // An old Map keeps deleted keys alive until a full collection, and each key its client's input.
+    if (this.#queues.size === 0) this.#queues = new Map();
   }
 
   clear(): ReadonlySet<Ticket> {

@@ -16,6 +16,14 @@ export class AwaitsRoom extends Error {
   }
 }
 
+/**
+ * Called before a request is refused for lack of room. Writes that share a transaction then run
+ * again one by one, so that each is judged by its own growth, and each refusal counts once.
+ */
+export function requireOwnTransaction({ isImmediate }: Request): void {
+  if (isImmediate) throw new AwaitsRoom(() => true);
+}
+
 interface Parts {
   readonly leader: Proposer;
   submit(request: Request): void;

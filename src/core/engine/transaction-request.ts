@@ -183,7 +183,8 @@ export class TransactionRequest implements Request {
       throw forgotten();
     }
     if (conditions.length > 0) checkConditions(conditions, view, leader.replica);
-    if (bytesMax !== undefined) view.work.limitTouched(bytesMax);
+    if (this.isImmediate) view.work.keepBrief();
+    else if (bytesMax !== undefined) view.work.limitTouched(bytesMax);
     view.client = this.#transaction.client;
     view.holdsAll = this.isRepeated;
     view.inspectsAsUse = !this.#transaction.unversioned;

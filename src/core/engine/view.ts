@@ -83,12 +83,14 @@ export class View extends RequestTime {
     write: (view, write) => view.#write(write),
     append(view, write, prefix) {
       view.#listing?.changed(write.key);
-      view.#writes.append(write, prefix);
+      view.writes.append(write, prefix);
     },
   };
 
   readonly interpreter: CallRunner;
   readonly work: Work;
+  /** The last write to each key. */
+  readonly writes = new ByKey<Write>();
   /** The client keys that the running command may use, apart from those that `listing` returns. */
   readonly checked = new CheckedKeys();
   /** Undefined while keyspace notifications are off. */
@@ -123,7 +125,6 @@ export class View extends RequestTime {
   expiredKeys = 0;
   readonly #batch: OpenBatch;
   readonly #earlier: ByKey<Write> | undefined;
-  readonly #writes = new ByKey<Write>();
   /** Entries that were read from the replica, so that a large value is decoded only once. */
   #read: ByKey<Entry> | undefined;
   #drafts: Map<string, Draft> | undefined;
@@ -145,11 +146,6 @@ export class View extends RequestTime {
     this.interpreter = interpreter;
     this.events = events;
     this.#earlier = batch.writes;
-  }
-
-  /** The last write to each key. */
-  get writes(): ByKey<Write> {
-    return this.#writes;
   }
 
   /**
@@ -265,7 +261,7 @@ export class View extends RequestTime {
 
   get listing(): KeyListing {
     if (this.#listing !== undefined) return this.#listing;
-    const writes = this.#writes.items.concat(this.#earlier?.items ?? []);
+    const writes = this.writes.items.concat(this.#earlier?.items ?? []);
     const lister = {
       written: (key: string) => this.#lastWrite(key),
       discover: (key: string) => this.#undeclaredKeys().addListed(key),
@@ -326,7 +322,8 @@ export class View extends RequestTime {
    * which would otherwise revive the key without the command's effect.
    */
   deleteIfExpired(key: string): void {
-    if (this.source.downtime.unixClock === undefined || this.#written(key) !== undefined) return;
+    if (this.source.downtime.unixClock === undefined || !this.#holdsExpired(key)) return;
+    if (this.#lastWrite(key) !== undefined) return;
     const stored = this.#header(key, false);
     if (stored?.value === undefined || this.live(stored) !== undefined) return;
     // This is not a change by the command, which would send the command's own events.
@@ -431,7 +428,7 @@ export class View extends RequestTime {
 
   /** Like `#written`, but decodes no value. */
   #lastWrite(key: string): Write | undefined {
-    return this.#writes.get(key) ?? this.#earlier?.get(key);
+    return this.writes.get(key) ?? this.#earlier?.get(key);
   }
 
   #header(key: string, isUse: boolean): EntryHeader | undefined {
@@ -455,7 +452,7 @@ export class View extends RequestTime {
   #store(write: Write): boolean {
     this.#drafts?.delete(write.key);
     this.#listing?.changed(write.key);
-    return this.#writes.set(write);
+    return this.writes.set(write);
   }
 
   #noteChange(key: string, events: RequestEvents): void {

@@ -62,6 +62,8 @@ export const LOOKUP_COST = 4;
 const MEMBER_KEY_BYTES = 48;
 /** `canDelete` only estimates the cost, so it allows just this fraction of each limit. */
 const SPARING = 0.8;
+/** The most bytes of values that a brief request may read and write. */
+const BRIEF_BYTES_MAX = 1024 * 1024;
 /** Memory is checked after this many steps. */
 const STEPS = 256;
 /**
@@ -111,6 +113,7 @@ export class Work {
   #scannedBytes = 0;
   #copiedBytes = 0;
   #hasCopied = false;
+  #isBrief = false;
   #touchedBytes = 0;
   #touchedBytesMax = BATCH_TOUCHED_BYTES_MAX;
   #digits = 0;
@@ -143,6 +146,12 @@ export class Work {
 
   limitTouched(bytesMax: number): void {
     this.#touchedBytesMax = bytesMax;
+  }
+
+  /** Makes the request fail once it meets a large value. */
+  keepBrief(): void {
+    this.#isBrief = true;
+    this.#touchedBytesMax = BRIEF_BYTES_MAX;
   }
 
   /** Throws `too_large` if the request has read and written too much. */
@@ -284,6 +293,7 @@ export class Work {
    * node.
    */
   copied(bytes: number): void {
+    if (this.#isBrief) throw touchesTooMuch(BRIEF_BYTES_MAX, bytes);
     if (this.#hasCopied) {
       this.#copiedBytes += bytes;
       this.checkMemory();

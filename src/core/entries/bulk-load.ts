@@ -3,6 +3,7 @@
 import type { Entry } from "./formats/entry.ts";
 import { entrySizeOf, unpacked } from "./formats/packed-entry.ts";
 import { ENTRY_BYTES, type IndexedStore } from "./indexed-store.ts";
+import { blocksOf } from "./store/block-walk.ts";
 import { type BulkIndex, buildInBulk } from "./store/bulk-sort.ts";
 
 const HELD_AT_ONCE = 128;
@@ -31,9 +32,10 @@ export class BulkLoad {
     const { store, collections } = data;
     const held: Entry[] = [];
     this.#held = held;
-    if (withBlocks) yield* store.blocks();
-    const other = store.loadOrder === "key" ? deferredVersions(data) : store.resetIndex();
-    for (const index of [other, collections.deferredIndex()]) {
+    if (withBlocks) yield* blocksOf(store);
+    const keys = store.defersKeys ? [store.resetIndex()] : [];
+    const versions = store.defersVersions ? [deferredVersions(data)] : [];
+    for (const index of [...keys, ...versions, collections.deferredIndex()]) {
       const includes = (number: number) => store.has(number) && index.includes(number);
       yield* buildInBulk({ ...index, includes }, store.highest);
       yield;

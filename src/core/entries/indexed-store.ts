@@ -4,7 +4,7 @@ import { madeProgress } from "#base/work/progress.ts";
 import type { Entry } from "./formats/entry.ts";
 import type { ImageReader, ImageWriter } from "./formats/image.ts";
 import type { Piece } from "./formats/json-string.ts";
-import { unpacked } from "./formats/packed-entry.ts";
+import { isTombstone, isWholeValue, unpacked } from "./formats/packed-entry.ts";
 import type { CountsSinceFlush } from "./indexes/counts-since-flush.ts";
 import type { ChangeListener } from "./indexes/digest.ts";
 import { HiddenRuns } from "./indexes/hidden-runs.ts";
@@ -163,6 +163,7 @@ export class IndexedStore {
 
   removeRecord(number: number): void {
     this.#takeOut(number);
+    this.#uncount(number);
     this.collections.remove(number);
     this.store.remove(number);
     this.usage?.moved(number);
@@ -194,12 +195,17 @@ export class IndexedStore {
   put(entry: Entry, current = this.store.findFor(entry)): void {
     madeProgress();
     if (this.recent !== undefined && entry.epoch > 0) {
-      const replaced = current === NO_RECORD ? undefined : this.records.entry(current);
-      this.recent.put(unpacked(entry), replaced);
+      const added = unpacked(entry);
+      const replaced = current === NO_RECORD ? undefined : this.records.entry(current, added.key);
+      this.recent.put(added, replaced);
     }
-    const keepsPlace = current !== NO_RECORD && this.collections.keepsPlace(current, entry);
-    if (current !== NO_RECORD) {
+    const exists = current !== NO_RECORD;
+    const keepsCounts = exists && this.#keepsCounts(current, entry);
+    const isPlain = keepsCounts && this.records.isWholeValue(current) && isWholeValue(entry);
+    const keepsPlace = isPlain || (exists && this.collections.keepsPlace(current, entry));
+    if (exists) {
       this.#takeOut(current);
+      if (!keepsCounts) this.#uncount(current);
       if (!keepsPlace) this.collections.remove(current);
     }
     const number = this.store.put(entry, current);
@@ -209,8 +215,9 @@ export class IndexedStore {
         walk.changed(number, entry, "add");
       }
     }
-    this.#addToIndexes(number, entry);
-    if (entry.epoch > 0 && this.store.loadOrder !== "key") {
+    this.#count(number, entry, keepsCounts);
+    if (keepsCounts && !isPlain) this.live.reindexFields(number);
+    if (entry.epoch > 0 && !this.store.defersVersions) {
       this.byVersion.add(entry.sequence, number);
     }
     this.#countInBatch(entry.sequence);
@@ -238,25 +245,49 @@ export class IndexedStore {
     this.collections.memberIndex.gather();
   }
 
+  /**
+   * Whether the entry replaces a client's value or collection by another with the same expiry time,
+   * as most writes do. That changes none of the counts in `live`.
+   */
+  #keepsCounts(number: number, entry: Entry): boolean {
+    return (
+      !this.records.isTombstone(number) &&
+      !isTombstone(entry) &&
+      this.records.expiresAtMs(number) === entry.expiresAtMs &&
+      this.live.sinceFlush.isEmpty &&
+      this.store.databaseOf(number) !== undefined
+    );
+  }
+
   /** Counts a record, and indexes it if it is a tombstone or expires. */
-  #addToIndexes(number: number, { sequence, expiresAtMs }: Entry): void {
+  #count(number: number, entry: Entry, keepsCounts: boolean): void {
     const database = this.store.databaseOf(number);
     if (database !== undefined) this.changedKeys += 1;
-    if (this.records.isTombstone(number)) {
-      this.tombstones.add(sequence, number);
+    if (!keepsCounts && this.records.isTombstone(number)) {
+      this.tombstones.add(entry.sequence, number);
       this.#tombstoneBytes += TOMBSTONE_BYTES + this.records.keyBytes(number);
       return;
     }
     this.#stored += 1;
-    this.live.add(number, database, expiresAtMs);
+    if (!keepsCounts) this.live.add(number, database, entry.expiresAtMs);
     this.usage?.written(number);
     if (this.hiddenRuns.isEmpty || database === undefined) return;
     this.hiddenRuns.written(this.records.key(number), database);
   }
 
+  /** Undoes `#count`. */
+  #uncount(number: number): void {
+    if (this.records.isTombstone(number)) {
+      this.tombstones.remove(this.records.sequence(number), number);
+      this.#tombstoneBytes -= TOMBSTONE_BYTES + this.records.keyBytes(number);
+    } else {
+      this.live.remove(number);
+    }
+  }
+
   /**
-   * Removes a record from the indexes, and reports that to the walks in progress. Call it before
-   * the record is replaced or removed.
+   * Removes a record from the version index, and reports that to the walks in progress. Call it
+   * before the record is replaced or removed.
    */
   #takeOut(number: number): void {
     if (this.pieces.size > 0) this.pieces.delete(number);
@@ -266,13 +297,7 @@ export class IndexedStore {
         walk.changed(number, entry, "remove");
       }
     }
-    if (this.records.isTombstone(number)) {
-      this.tombstones.remove(this.records.sequence(number), number);
-      this.#tombstoneBytes -= TOMBSTONE_BYTES + this.records.keyBytes(number);
-    } else {
-      this.live.remove(number);
-    }
-    if (this.records.epoch(number) > 0 && this.store.loadOrder !== "key") {
+    if (this.records.epoch(number) > 0 && !this.store.defersVersions) {
       this.byVersion.remove(this.records.sequence(number), number);
     }
   }

@@ -44,6 +44,11 @@ export class OptionalIndexes {
     return new Promise((resolve) => this.whenBuilt("keyOrder", pacer, resolve));
   }
 
+  /** Reads the key order without keeping it in use. Returns undefined if the order is missing. */
+  glance<T>(read: () => T): T | undefined {
+    return this.hasKeyOrder ? this.#data().store.unordered.demand.ignore(read) : undefined;
+  }
+
   /**
    * Yields the items of a walk in key order. Whenever the order is missing, it first builds that,
    * and yields undefined after each step, so that the caller can pause.
@@ -58,8 +63,8 @@ export class OptionalIndexes {
 
   /**
    * Says what the replica may leave out while nothing reads it: up to `keysMax` keys from the key
-   * order, and with `versionsUpTo`, which must be the newest entry's sequence number, the version
-   * index. Call it at the end of each turn.
+   * order, and the entries up to `versionsUpTo` from the version index. Call it at the end of each
+   * turn.
    */
   spare(keysMax: number, versionsUpTo: number | undefined): void {
     const { store, byVersion, live, recent } = this.#data();

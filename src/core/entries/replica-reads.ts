@@ -166,6 +166,18 @@ export abstract class ReplicaReads extends ReplicaCounts {
     return new KeyRanks(this.data, prefix);
   }
 
+  /** Returns the headers of any `count` stored keys of database 0, which needs no key order. */
+  someHeaders(count: number): WalkedEntry[] {
+    const { live, records } = this.data;
+    const headers: WalkedEntry[] = [];
+    for (const numbers of live.numbersIn({ databases: [0], needsTtl: false })) {
+      for (let rank = 0; rank < numbers.size && headers.length < count; rank++) {
+        headers.push(records.withoutValue(numbers.numberAt(rank)));
+      }
+    }
+    return headers;
+  }
+
   /** The size of `ranks` for a database, which needs no key order. */
   storedKeysIn(database: number): number {
     return this.data.live.countsOf(database).keys;

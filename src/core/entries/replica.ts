@@ -29,6 +29,7 @@ import { RemovalHistory } from "./indexes/removals.ts";
 import type { KeyRange } from "./key-walk.ts";
 import type { EvictionScope } from "./keys/databases.ts";
 import { ReplicaReads } from "./replica-reads.ts";
+import { blocksOf, type Extent, sampleFrom } from "./store/block-walk.ts";
 import type { EntryStore, LoadOrder } from "./store/entry-store.ts";
 import type { Victims } from "./victims.ts";
 
@@ -37,6 +38,11 @@ export interface ListOptions extends KeyRange {
   readonly limit: number;
   /** Lists each common prefix once, instead of its keys; see contracts/requests/prefixes.ts. */
   readonly delimiters?: readonly string[] | undefined;
+  /**
+   * For a member's own status, which must neither wait for the key order nor keep it in use. Lists
+   * the first keys of database 0 if they are in order, and otherwise any, without their values.
+   */
+  readonly isSample?: boolean;
 }
 
 export class Replica extends ReplicaReads {
@@ -151,9 +157,10 @@ export class Replica extends ReplicaReads {
    * another order. Nothing may read those indexes, or list keys, until `indexing` has ended.
    */
   deferIndexes(order: LoadOrder): void {
-    invariant(order !== "key" || this.bytes === 0, "a load in key order starts empty");
     this.emptyBuffer();
-    this.data.store.loadOrder = order;
+    const { store } = this.data;
+    store.loadOrder = order;
+    invariant(!store.defersVersions || store.size === 0, "a load without versions starts empty");
   }
 
   /**
@@ -173,9 +180,21 @@ export class Replica extends ReplicaReads {
     yield* this.load.indexing(this.data, (held) => this.apply(held), withBlocks);
   }
 
-  /** Yields all entries as blocks for a snapshot file. The replica must not change meanwhile. */
-  blocks(): Iterable<Uint8Array> {
-    return this.data.store.blocks();
+  /** Yields all entries as blocks for a snapshot file. The replica may change; see `blocksOf`. */
+  blocks(blockBytes?: number): Iterable<Uint8Array> {
+    return blocksOf(this.data.store, blockBytes);
+  }
+
+  /** The total size of the blocks. */
+  get blockBytes(): number {
+    return this.data.store.liveBytes;
+  }
+
+  /** Measures all entries, and estimates those from this sequence number on. */
+  sampleFrom(sequence: number, samples: number): { all: Extent; newer: Extent } {
+    const { store } = this.data;
+    const all = { records: store.size, bytes: store.liveBytes };
+    return { all, newer: sampleFrom(store, sequence, samples) };
   }
 
   save(to: ImageWriter, { withUsage = true } = {}): void {

@@ -31,7 +31,7 @@ export class WriteBuffer {
    * that no reader can miss a buffered entry.
    */
   get data(): IndexedStore {
-    this.moveToStore();
+    if (this.#bytes > 0) this.#moveToStore();
     return this.#data;
   }
 
@@ -54,7 +54,7 @@ export class WriteBuffer {
     this.#hasExpiry ||= entry.expiresAtMs !== undefined;
     this.#bytes += ENTRY_BYTES + entrySizeOf(entry);
     // A received value is in the CPU cache now, and may be freed before this buffer is emptied.
-    if (this.#bytes >= FULL_BYTES || entry instanceof ReceivedEntry) this.moveToStore();
+    if (this.#bytes >= FULL_BYTES || entry instanceof ReceivedEntry) this.#moveToStore();
   }
 
   /**
@@ -69,11 +69,8 @@ export class WriteBuffer {
     this.#data.store.prefetch(entries);
   }
 
-  moveToStore(): void {
-    if (this.#bytes > 0) this.#putAll(this.#entries);
-  }
-
-  #putAll(entries: readonly Entry[]): void {
+  #moveToStore(): void {
+    const entries = this.#entries;
     this.#entries = [];
     this.#hasExpiry = false;
     this.#bytes = 0;

@@ -60,8 +60,7 @@ export interface Network {
   connect(address: string, events: ConnectEvents): Link;
   /**
    * Calls `send` immediately and bundles the messages that it sends on each link of this process.
-   * All have been sent when this returns. A network that gains nothing from bundling omits this
-   * method.
+   * All have been sent when this returns. A network that gains nothing from bundling omits it.
    */
-  together?(send: () => void): void;
+  readonly together?: (send: () => void) => void;
 }

@@ -21,6 +21,8 @@ export interface PeerLinksOptions {
 export class PeerLinks {
   readonly #options: PeerLinksOptions;
   readonly #peers: PeerLink[] = [];
+  /** All links by index. A removed link keeps its position and is never connected. */
+  readonly peers: readonly PeerLink[] = this.#peers;
   readonly #indexes = new Map<number, number>();
   #started = false;
 
@@ -31,11 +33,6 @@ export class PeerLinks {
         this.add(member);
       }
     }
-  }
-
-  /** All links by index. A removed link keeps its position and is never connected. */
-  get peers(): readonly PeerLink[] {
-    return this.#peers;
   }
 
   get builds(): Builds {

@@ -1,4 +1,4 @@
-import { invariant } from "#base/invariant.ts";
+import { InvariantError } from "#base/invariant.ts";
 import { INJECTED_BUG } from "../contracts/injected-bug.ts";
 
 /**
@@ -6,5 +6,5 @@ import { INJECTED_BUG } from "../contracts/injected-bug.ts";
  * injected, because the playground and the simulator's checkers must see the bug's effects.
  */
 export function assertRule(holds: boolean, rule: string): void {
-  if (INJECTED_BUG === undefined) invariant(holds, rule);
+  if (!holds && INJECTED_BUG === undefined) throw new InvariantError(rule);
 }

@@ -122,9 +122,10 @@ export interface DelayedWrite {
   readonly entries: readonly Entry[];
 }
 
+/** Without `flush`, the writes stay held through a handover. */
 export type CreateDelayLine = <Write extends DelayedWrite>(
   deliver: (due: Write[]) => void,
-) => { hold(deadlineMs: number, write: Write): void; clear(): void };
+) => { hold(deadlineMs: number, write: Write): void; flush?(): void; clear(): void };
 
 export interface GroupOptions extends GroupSettings, Environment {
   readonly group: number;

@@ -5,9 +5,10 @@
  */
 
 import { invariant } from "#base/invariant.ts";
+import { INJECTED_BUG } from "../contracts/injected-bug.ts";
 import type { StoredGroup } from "../contracts/interfaces/storage.ts";
 import type { Entry } from "../entries/formats/entry.ts";
-import { entrySizeOf } from "../entries/formats/packed-entry.ts";
+import { entrySizeOf, isTombstone } from "../entries/formats/packed-entry.ts";
 import { Replica } from "../entries/replica.ts";
 
 /** The size of one loading step, which takes about a millisecond. */
@@ -47,15 +48,19 @@ export class LoadedEntries implements Iterable<Entry> {
 
 /** Loads the entries in steps, and returns them in a form that `contentsOf` need not load again. */
 export function* loadInSteps(
-  rows: Iterable<Entry>,
-  file?: Iterable<Entry>,
+  stored: Pick<StoredGroup, "entries" | "file" | "removed">,
 ): Generator<LoadStep, LoadedEntries> {
+  const { entries, file, removed = [] } = stored;
   const replica = new Replica();
-  replica.deferIndexes(file === undefined ? "key" : "version");
-  yield* loading(file ?? [], replica, (entry) =>
-    entry.epoch === 0 ? replica.forget(entry.key) : replica.apply(entry),
-  );
-  yield* loading(rows, replica, (entry) => replica.replace(entry));
+  replica.deferIndexes(file === undefined ? "key" : "none");
+  // The files of release 1.0.0-rc.2 have their removals at their end.
+  const put = (entry: Entry) =>
+    entry.epoch === 0 && isTombstone(entry) ? replica.forget(entry.key) : replica.apply(entry);
+  if (file !== undefined) {
+    yield* loading(file, replica, put);
+    if (INJECTED_BUG !== "file-revives") yield* loading(removed, replica, put);
+  }
+  yield* loading(entries, replica, (entry) => replica.replace(entry));
   for (const _ of replica.indexing()) yield { entries: 0, bytes: 0 };
   return new LoadedEntries(replica);
 }
@@ -93,9 +98,9 @@ export interface ReplicaContents {
   readonly partlyApplied?: boolean;
 }
 
-export function loadAtOnce({ entries, file }: StoredGroup): LoadedEntries {
-  if (entries instanceof LoadedEntries) return entries;
-  const steps = loadInSteps(entries, file);
+export function loadAtOnce(stored: StoredGroup): LoadedEntries {
+  if (stored.entries instanceof LoadedEntries) return stored.entries;
+  const steps = loadInSteps(stored);
   let step = steps.next();
   while (!step.done) step = steps.next();
   return step.value;

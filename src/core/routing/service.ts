@@ -46,7 +46,10 @@ import { SharedWrites } from "./shared-writes.ts";
 import type { Topology } from "./topology.ts";
 
 /** The requests for a range of keys, which may span partitions. */
-export type Ranges = Pick<KvService, "list" | "usage" | "watch" | "streamSnapshot">;
+export type Ranges = Pick<
+  KvService,
+  "list" | "usage" | "watch" | "streamSnapshot" | "streamChanges"
+>;
 
 /** The requests about the node itself. */
 export type Admin = Omit<KvService, keyof Service | keyof Ranges> & { counters(): NodeCounters };

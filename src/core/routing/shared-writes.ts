@@ -210,7 +210,7 @@ function mayShare(transaction: Transaction, leader: GroupLeader | undefined): bo
   if (!unversioned || once || client || bytesMax === undefined || conditions.length > 0)
     return false;
   if (operations.length === 0 || operations.length > SMALL.operations) return false;
-  if (leader === undefined && !operations.some(mayWrite)) return false;
+  if (!operations.some(mayWrite)) return false;
   let bytes = 0;
   for (const it of operations) {
     if (it.key === "" || it.do === "get" || it.do === "load") return false;

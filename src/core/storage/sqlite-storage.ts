@@ -10,6 +10,7 @@ import { hasCode, NO_ROOM, tolerating, UNREADABLE } from "#base/tolerate.ts";
 import type { DiskSpace, DiskUse } from "../contracts/interfaces/disk-space.ts";
 import {
   type Compacting,
+  type FileCheckpoints,
   type FilesLost,
   type GroupChange,
   type RowStorage,
@@ -56,16 +57,18 @@ import {
 /** How many bytes of rows one step of `verifying` reads, in a few tenths of a millisecond. */
 const VERIFIED_BYTES = 16 * 1024;
 
-export interface DiskStorage extends Required<Omit<RowStorage, "files" | "space">> {
+export interface DiskStorage
+  extends Required<Omit<RowStorage, "files" | "space" | "fileCheckpoints">> {
+  readonly fileCheckpoints: FileCheckpoints | undefined;
   readonly space: DiskSpace;
   /** The controls for deferring syncs. Undefined if the storage has no commit log, as on macOS. */
   readonly deferred: DeferredSyncs | undefined;
   /**
    * Verifies the rows of a group that had this many entries at startup, and yields the bytes read
    * in each step. Commits may run between steps. Throws StorageError. Once damage has been found,
-   * every commit throws too.
+   * every commit throws too. `file` has the steps that verify the group's snapshot file.
    */
-  verifying(group: number, entries: number): Generator<number>;
+  verifying(group: number, entries: number, file?: Iterable<number>): Generator<number>;
   /**
    * Calls `wake` after each background sync, and after a commit that leaves work for
    * `checkpointAhead`.
@@ -102,6 +105,8 @@ export interface SqliteOptions extends DirectoryOptions {
   readonly spanBytesMax?: number;
   /** MAX_MEMORY, which lowers the default of `spanBytesMax`. */
   readonly maxMemoryBytes?: number;
+  /** The process's limit, if `maxMemoryBytes` is a lower one for the data. */
+  readonly processBytes?: number;
   /**
    * Whether the node has no peers. Such a node may have to be restored from a copy of its
    * directory, so the replay checks that the copy is consistent.
@@ -128,6 +133,7 @@ interface NodeTables {
 export class SqliteStorage implements DiskStorage {
   readonly durable = true;
   readonly deferred: DeferredSyncs | undefined;
+  readonly fileCheckpoints: FileCheckpoints | undefined;
   readonly space: DiskSpace = {
     measure: () => this.#measure(),
     settling: () => this.#settling(),
@@ -157,7 +163,7 @@ export class SqliteStorage implements DiskStorage {
 
   constructor(opened: Opened) {
     const { path: databasePath, options } = opened;
-    const { maxMemoryBytes, isSingle } = options;
+    const { maxMemoryBytes, processBytes = maxMemoryBytes, isSingle } = options;
     const { spanBytesMax = FLUSHES_DRIVE ? 0 : spanBytesFor(maxMemoryBytes, isSingle) } = options;
     this.#opened = opened;
     const deferral: Deferral = {
@@ -173,8 +179,10 @@ export class SqliteStorage implements DiskStorage {
       throw error;
     }
     this.#aside(() => removeImage(databasePath));
-    const { tables } = this.#connection.get();
-    this.#logged = new LoggedCommits(tables, { databasePath, spanBytesMax, ...shared });
+    const fileSpanBytesMax = options.spanBytesMax ?? spanBytesFor(processBytes, isSingle);
+    const logOptions = { databasePath, spanBytesMax, fileSpanBytesMax, ...shared };
+    this.#logged = new LoggedCommits(this.#connection.get(), logOptions);
+    this.fileCheckpoints = spanBytesMax === 0 ? undefined : this.#fileCheckpoints();
     this.deferred = spanBytesMax === 0 ? undefined : deferredSyncsOf(this.#logged);
     this.#compaction = new Compaction({
       path: databasePath,
@@ -186,9 +194,24 @@ export class SqliteStorage implements DiskStorage {
     });
   }
 
+  #fileCheckpoints(): FileCheckpoints {
+    return {
+      planWith: (planner) => (this.#logged.planner = planner),
+      isActive: () => this.#logged.usesFiles,
+      end: () => {
+        try {
+          this.#writable();
+          this.#logged.endFiles();
+        } catch (error) {
+          throw toStorageError(error, this.#opened.path);
+        }
+      },
+    };
+  }
+
   /** Replays the log that a crash has left. Must run to its end before any other call. */
   *replay(): Generator<undefined> {
-    const replay = new Replay(this.#connected().tables, this.#opened.path);
+    const replay = new Replay(this.#connected(), this.#opened.path);
     yield* replay.reading(this.#opened.options.isSingle === true);
     yield* replay.writing();
   }
@@ -200,7 +223,9 @@ export class SqliteStorage implements DiskStorage {
       const { tables } = connected;
       for (const { group, text } of tables.records()) {
         const record = recordFromJson(text);
-        yield { group, record, entries: this.#entriesOf(group) };
+        const entries = this.#entriesOn((sides) => sides.knownCurrent(group));
+        const removed = this.#entriesOn((sides) => sides.knownRemoved(group));
+        yield { group, record, entries, removed };
       }
     } catch (error) {
       throw toStorageError(error, this.#opened.path);
@@ -251,9 +276,9 @@ export class SqliteStorage implements DiskStorage {
 
   /** Undefined while the database is closed, as after a reconnect has failed. */
   #measure(): DiskUse | undefined {
-    const tables = this.#connection.current?.tables;
-    if (tables === undefined || this.#closed) return undefined;
-    this.#logged.switchTables(tables);
+    const connected = this.#connection.current;
+    if (connected === undefined || this.#closed) return undefined;
+    this.#logged.switchTables(connected);
     // `findLoss` reports a directory that can't be read.
     return this.#aside(() => tolerating(UNREADABLE, () => this.#logged.measure()));
   }
@@ -365,8 +390,8 @@ export class SqliteStorage implements DiskStorage {
       const connected = this.#recovered();
       const { bytes, freeBytes } = connected.tables;
       if (freeBytes === 0 && isShortOfDisk(path, bytes)) throw nearlyFull(path);
-      const side = connected.sides.knownCurrent(group);
-      if (this.deferred?.isOn && side !== undefined) this.#writeUnsynced(connected, side, entries);
+      const hasSide = connected.sides.knownCurrent(group) !== undefined;
+      if (this.deferred?.isOn && hasSide) this.#writeUnsynced(connected, group, entries);
       else this.#logged.besideLog(() => applyToTables({ group, entries }, connected));
       emptyWalIfShort(connected.tables, path);
     } catch (error) {
@@ -378,12 +403,13 @@ export class SqliteStorage implements DiskStorage {
    * Writes rows without a sync. It skips the keys that the log has, because no row may reach the
    * disk before its log record does.
    */
-  #writeUnsynced({ tables }: NodeTables, side: number, entries: readonly Entry[]): void {
+  #writeUnsynced({ tables, sides }: NodeTables, group: number, entries: readonly Entry[]): void {
+    const side = sides.current(group);
     this.#checkUnsyncedRows();
     this.#unsyncedRowsIn = tables.transactions;
     const write = () => {
       for (const entry of entries) {
-        if (!this.#logged.has(side, entry.key)) tables.writer.put(side, entry.key, entry);
+        if (!this.#logged.has(group, entry.key)) tables.writer.put(side, entry.key, entry);
       }
     };
     tables.transaction(write, { synced: false, isBackground: true });
@@ -415,24 +441,37 @@ export class SqliteStorage implements DiskStorage {
     }
   }
 
-  *verifying(group: number, entries: number): Generator<number> {
+  *verifying(group: number, entries: number, file: Iterable<number> = []): Generator<number> {
     try {
-      let found = 0;
-      for (let after: string | null | undefined = null; after !== undefined;) {
-        const { sides, tables } = this.#connected();
-        const side = sides.knownCurrent(group) ?? -1;
-        const page = tables.rows.page(side, after, VERIFIED_BYTES);
-        found += page.length;
-        after = page.at(-1)?.key;
-        yield VERIFIED_BYTES;
-      }
-      if (found + (this.#removed.get(group) ?? 0) < entries) {
+      yield* file;
+      yield* this.#verifyingSide((sides) => sides.knownRemoved(group));
+      let hasFile = false;
+      const found = yield* this.#verifyingSide((sides) => {
+        hasFile ||= sides.knownRemoved(group) !== undefined;
+        return sides.knownCurrent(group);
+      });
+      // Beside a snapshot file, the rows are only a part of the entries.
+      if (!hasFile && found + (this.#removed.get(group) ?? 0) < entries) {
         throw new DamagedRow(`the number of entries of group ${group}`);
       }
     } catch (error) {
-      if (isDamage(error)) this.#damage = error;
+      const isCorrupt = error instanceof StorageError && error.damage === "corrupt";
+      if (isCorrupt || isDamage(error)) this.#damage = error;
       throw toStorageError(error, this.#opened.path);
     }
+  }
+
+  /** Returns the number of rows that it has read. */
+  *#verifyingSide(sideIn: (sides: Sides) => number | undefined): Generator<number, number> {
+    let found = 0;
+    for (let after: string | null | undefined = null; after !== undefined;) {
+      const { sides, tables } = this.#connected();
+      const page = tables.rows.page(sideIn(sides) ?? -1, after, VERIFIED_BYTES);
+      found += page.length;
+      after = page.at(-1)?.key;
+      yield VERIFIED_BYTES;
+    }
+    return found;
   }
 
   *compacting(liveBytes: number | undefined): Compacting {
@@ -467,7 +506,7 @@ export class SqliteStorage implements DiskStorage {
     this.#connection.close();
     this.#filesInUse.release(this.#opened.path);
     replaceDatabase(this.#opened.path);
-    this.#logged.continueWith(this.#connection.get().tables);
+    this.#logged.continueWith(this.#connection.get());
   }
 
   close(whileLocked?: (isIntact: boolean) => void): void {
@@ -515,7 +554,7 @@ export class SqliteStorage implements DiskStorage {
    */
   #connected(): NodeTables {
     const connected = this.#connection.get();
-    this.#logged.switchTables(connected.tables);
+    this.#logged.switchTables(connected);
     return connected;
   }
 
@@ -536,23 +575,17 @@ export class SqliteStorage implements DiskStorage {
   }
 
   #commitToTables(connected: NodeTables, changes: readonly GroupChange[]): void {
-    try {
-      const adopting = changes.filter(({ adopt }) => adopt);
-      const dropped = adopting.flatMap(({ group }) => connected.sides.knownCurrent(group) ?? []);
-      this.#logged.transaction(() => {
-        for (const change of changes) applyToTables(change, connected);
-      }, dropped);
-    } catch (error) {
-      connected.sides.forget();
-      throw error;
-    }
+    const dropped = changes.flatMap(({ group, adopt }) => (adopt ? group : []));
+    this.#logged.transaction(() => {
+      for (const change of changes) applyToTables(change, connected);
+    }, dropped);
   }
 
-  *#entriesOf(group: number): Generator<Entry> {
+  *#entriesOn(sideIn: (sides: Sides) => number | undefined): Generator<Entry> {
     try {
       // A worker may open a stored group later, after the connection has been replaced.
       const { sides, tables } = this.#connected();
-      const side = sides.knownCurrent(group);
+      const side = sideIn(sides);
       if (side !== undefined) yield* tables.rows.entries(side);
     } catch (error) {
       throw toStorageError(error, this.#opened.path);

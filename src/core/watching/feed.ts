@@ -26,13 +26,19 @@ import { FLUSH_KEY } from "../entries/flush-marks.ts";
 import { isChunkKey, withChunksJoined } from "../entries/formats/chunks.ts";
 import type { Entry } from "../entries/formats/entry.ts";
 import type { ReadEntry } from "../entries/formats/reading.ts";
-import { isCollection } from "../entries/formats/value.ts";
+import { hasMetadata } from "../entries/formats/value.ts";
 import { Recent } from "../entries/indexes/recent.ts";
 import { covers, EVERY_DATABASE } from "../entries/keys/internal-keys.ts";
 import type { Replica } from "../entries/replica.ts";
 import { stillCurrent } from "./bug-effects.ts";
 import { type CommittedFlush, isFlushEntry, toCommittedFlush } from "./flushed-keys.ts";
-import { GroupWatch, type Page, type Scanner, type WatchedFeed } from "./group-watch.ts";
+import {
+  GroupWatch,
+  type Page,
+  type Scanner,
+  sizeOfEntries,
+  type WatchedFeed,
+} from "./group-watch.ts";
 import { type ResumedState, type Standing, standingOf } from "./resuming.ts";
 import { formatToken, type ResumeToken } from "./token.ts";
 import type { UnreadEvents } from "./unread-events.ts";
@@ -59,6 +65,8 @@ export interface FeedSource extends Pick<ResumedState, "history" | "isAlone"> {
   readonly namesEpochs?: boolean;
   read(entries: Iterable<Entry>): ReadEntry[];
 }
+
+type IsShown = (prefix: string, key: string, follows?: boolean) => boolean;
 
 export class Feed implements WatchedFeed {
   /** Live watchers have received everything up to this sequence number. */
@@ -128,8 +136,8 @@ export class Feed implements WatchedFeed {
     return this.#source.historyId;
   }
 
-  token(sequence: number): string {
-    const { historyId, namesEpochs } = this.#source;
+  token(sequence: number, namesEpochs = this.#source.namesEpochs): string {
+    const { historyId } = this.#source;
     return formatToken({ historyId, sequence, epoch: namesEpochs ? this.#epoch : undefined });
   }
 
@@ -194,7 +202,7 @@ export class Feed implements WatchedFeed {
 
   /** Returns the next page for a watcher at this position, or undefined if it must wait. */
   scan(position: number, scanner: Scanner): Page | undefined {
-    const { prefix, dropped, flushed } = scanner;
+    const { prefix, follows, dropped, flushed } = scanner;
     const replica = this.#replica;
     if (replica === undefined || !this.started) {
       return undefined;
@@ -213,7 +221,7 @@ export class Feed implements WatchedFeed {
       dropped?.take(upTo) ?? (position === 0 ? [] : replica.removals.keys.between(position, end));
     const isShown = this.#visibility();
     const entries = [...page.entries, ...replaced, ...removed]
-      .filter((entry) => isShown(prefix, entry.key) && !this.flush?.marks.hides(entry))
+      .filter((entry) => isShown(prefix, entry.key, follows) && !this.flush?.marks.hides(entry))
       .filter((entry) => !flushed.isKnown(entry))
       .sort((one, other) => one.sequence - other.sequence);
     return { entries, position: end, live: end === upTo && !flushed.hasUnsentDeletes };
@@ -229,23 +237,30 @@ export class Feed implements WatchedFeed {
   /**
    * Returns a function that tells whether a watch on `prefix` gets `key`. The function is valid
    * until the next write. A backup also gets the members of a collection, unless a committed delete
-   * or flush has removed the collection. No watch gets the chunks of a string as separate keys.
+   * or flush has removed the collection. Only one that `follows` gets the chunks of a string.
+   *
+   * The writes after the feed's position and up to `upTo` keep the members of the collections that
+   * they store, even if a later write has replaced those already.
    */
-  #visibility(): (prefix: string, key: string) => boolean {
+  #visibility(upTo = this.position): IsShown {
     let replacedIds: ReadonlySet<string> | undefined;
-    return (prefix, key) => {
+    return (prefix, key, follows = false) => {
       if (prefix !== EVERY_DATABASE || !isMemberKey(key)) return covers(prefix, key);
-      if (isChunkKey(key)) return false;
+      if (isChunkKey(key) && !follows) return false;
       const id = idOfMember(key);
       const marks = this.flush?.marks;
       if (this.#source.replica.hasVisibleOwner(id, marks)) return true;
       replacedIds ??= new Set(
-        this.replaced
-          .filter((entry) => isCollection(entry.type) && !marks?.hides(entry))
+        [...this.replaced, ...this.#writtenUpTo(upTo)]
+          .filter((entry) => hasMetadata(entry.type) && !marks?.hides(entry))
           .map(({ value = "" }) => parseMetadata(value).id),
       );
       return replacedIds.has(id);
     };
+  }
+
+  *#writtenUpTo(upTo: number): Generator<Entry> {
+    for (let at = this.position + 1; at <= upTo; at++) yield* this.#recent.write(at) ?? [];
   }
 
   get forgotten(): number {
@@ -281,7 +296,7 @@ export class Feed implements WatchedFeed {
     this.#knownFrom = newestIn(replica, this.#source.committed);
     this.#recent = new Recent(this.#knownFrom);
     this.#recent.onDropped = (tombstone) => {
-      for (const watch of this.#watches.backups) watch.noteDropped(tombstone);
+      this.#watches.eachBackup((watch) => watch.noteDropped(tombstone));
     };
     this.#started = false;
     replica.record(this.#recent);
@@ -298,7 +313,7 @@ export class Feed implements WatchedFeed {
 
   /** Sends each write up to this sequence number to the live watchers. */
   #notifyUpTo(committed: number): void {
-    const isShown = this.#visibility();
+    const isShown = this.#visibility(INJECTED_BUG === "members-overtaken" ? 0 : committed);
     for (let sequence = this.position + 1; sequence <= committed; sequence++) {
       let write = this.#recent.write(sequence);
       if (write === undefined) {
@@ -323,8 +338,18 @@ export class Feed implements WatchedFeed {
         const whole = entries.map((entry) => withChunksJoined(entry, chunks));
         return { type: "changes", token: this.token(sequence), entries: this.read(whole) };
       });
+      if (this.#watches.following.size > 0) this.#notifyFollowing(write, isShown);
+      if (mark !== undefined) for (const watch of this.#watches.following) watch.queueFlush();
     }
     this.#moveTo(committed);
+  }
+
+  #notifyFollowing(write: readonly Entry[], isShown: IsShown): void {
+    const entries = write.filter(({ key }) => isShown(EVERY_DATABASE, key, true));
+    if (entries.length === 0) return;
+    const size = sizeOfEntries(entries, false);
+    const eventOf = () => ({ type: "changes", token: "", entries: this.read(entries) }) as const;
+    for (const watch of this.#watches.following) watch.notify(entries, size, eventOf);
   }
 
   /**

@@ -34,6 +34,14 @@ export function isFlushEntry({ key }: Entry): boolean {
   return key === FLUSH_KEY;
 }
 
+/** The entry that tells a following backup which databases this flush has emptied, if any. */
+export function summaryOfFlush({ entry, marks }: CommittedFlush): Entry | undefined {
+  const { key, epoch, sequence } = entry;
+  const own = [...marks.databases].filter(([, version]) => version.sequence === sequence);
+  const value = JSON.stringify(own.map(([database]) => database));
+  return own.length === 0 ? undefined : { key, value, epoch, sequence };
+}
+
 export interface FlushSource {
   readonly flush: CommittedFlush | undefined;
   /** Everything up to this sequence number is committed. */

@@ -19,7 +19,7 @@ import type { Replica } from "../entries/replica.ts";
 import type { ScannedPage, VersionScan } from "../entries/version-scan.ts";
 import { DroppedDeletes } from "./dropped-deletes.ts";
 import { EventWaiter } from "./event-waiter.ts";
-import { FlushedKeys, type FlushSource } from "./flushed-keys.ts";
+import { FlushedKeys, type FlushSource, isFlushEntry, summaryOfFlush } from "./flushed-keys.ts";
 import type { Standing } from "./resuming.ts";
 import { ScanScheduler } from "./scan-scheduler.ts";
 import { BEGUN, type ResumeToken, readToken, shorten } from "./token.ts";
@@ -29,6 +29,8 @@ import { hasChunks, UnreadEvents } from "./unread-events.ts";
  * Limits on unread live events: the number of entries, and their values' size in UTF-16 code units.
  */
 const WAITING_MAX = { entries: 1_000, units: 1024 * 1024 };
+/** The same for a backup that follows, which must take a whole round of long pipelines. */
+const FOLLOWING_MAX = { entries: 32_000, units: 8 * 1024 * 1024 };
 /**
  * A watcher that has fallen behind gets the changes that it missed as one merged event. If that
  * event would exceed these limits, the watcher gets a reset and all keys instead.
@@ -49,7 +51,7 @@ export interface Page {
   readonly live: boolean;
 }
 
-export type Scanner = Pick<GroupWatch, "prefix" | "dropped" | "flushed" | "readPage">;
+export type Scanner = Pick<GroupWatch, "prefix" | "follows" | "dropped" | "flushed" | "readPage">;
 
 export interface WatchedFeed extends FlushSource {
   /** Live watchers have received everything up to this sequence number. */
@@ -62,7 +64,7 @@ export interface WatchedFeed extends FlushSource {
   readonly historyId: string;
   /** The watchers' unread pages. The feed hands them committed entries before they are replaced. */
   readonly unread: Set<UnreadEvents>;
-  token(sequence: number): string;
+  token(sequence: number, namesEpochs?: boolean): string;
   /** Call it only once the feed has started. A watch whose token is `later` must wait. */
   judge(token: ResumeToken, watch: GroupWatch): Standing;
   read(entries: Iterable<Entry>): ReadEntry[];
@@ -84,6 +86,7 @@ const NOTHING: Size = { entries: 0, units: 0 };
 export class GroupWatch implements Watch {
   readonly prefix: string;
   readonly requireLeader: boolean;
+  readonly follows: boolean;
   /** The deletes whose tombstones were dropped during the scan. It is set only for a backup. */
   readonly dropped: DroppedDeletes | undefined;
   readonly flushed: FlushedKeys;
@@ -137,15 +140,16 @@ export class GroupWatch implements Watch {
   constructor(feed: WatchedFeed, options: WatchOptions, scheduler: Scheduler) {
     const { after, prefix, exact = false, requireLeader = false, watches = 1 } = options;
     const asked = after === undefined || after === NOW ? undefined : readToken(after);
-    const isKnown = asked?.historyId === shorten(feed.historyId);
+    // A scan from 0 has no deletes, but a backup may have kept the lines after its last mark.
+    const mayHaveKeys = options.follows === true && asked?.sequence === 0;
+    const isKnown = asked?.historyId === shorten(feed.historyId) && !mayHaveKeys;
     this.#exact = exact;
     this.#fromNow = after === NOW || exact;
     this.#feed = feed;
     this.#historyId = feed.historyId;
-    this.#waitingMax = {
-      entries: WAITING_MAX.entries / watches,
-      units: WAITING_MAX.units / watches,
-    };
+    this.follows = options.follows === true;
+    const { entries, units } = this.follows ? FOLLOWING_MAX : WAITING_MAX;
+    this.#waitingMax = { entries: entries / watches, units: units / watches };
     this.prefix = prefix;
     this.dropped = prefix === EVERY_DATABASE ? new DroppedDeletes() : undefined;
     this.#pacer = scheduler.pacer;
@@ -160,12 +164,12 @@ export class GroupWatch implements Watch {
     this.flushed = new FlushedKeys(feed, prefix, exact);
     // A resumed watch normally gets a flush's deletes again, because a token from release 0.9 may
     // point past a flush although the client still has the flushed keys. An urgent watch skips
-    // those deletes, because it continues a watch that had caught up.
-    if (options.isUrgent) this.flushed.know(this.#position);
+    // those deletes, because it continues a watch that had caught up, as a following backup does.
+    if (options.isUrgent || this.follows) this.flushed.know(this.#position);
     this.#mustAnnounceGap = asked !== undefined;
     this.requireLeader = requireLeader;
     if (asked !== undefined && !isKnown) {
-      // The client's state belongs to another history.
+      // The client's state can't be continued.
       this.#waiting.push({ type: "reset", token: feed.token(0) });
     }
   }
@@ -179,6 +183,16 @@ export class GroupWatch implements Watch {
     return this.#pages;
   }
 
+  /**
+   * The token of the committed state, if the client has taken every event up to it. It names the
+   * epoch at any feature level, because only nodes that can read it serve a backup that follows.
+   */
+  get current(): string | undefined {
+    const feed = this.#feed;
+    const isDrained = this.#live && this.#waiting.length === 0 && this.#unread === undefined;
+    return isDrained && feed.started ? feed.token(feed.position, true) : undefined;
+  }
+
   get closed(): boolean {
     return this.#waiter.closed;
   }
@@ -190,7 +204,7 @@ export class GroupWatch implements Watch {
     this.#mustAnnounceGap = false;
     const taken = this.#takeEvents();
     const events: readonly WatchEvent[] = opensGap ? [{ type: "catching-up" }, ...taken] : taken;
-    if (!events.some(hasChunks)) return events;
+    if (this.follows || !events.some(hasChunks)) return events;
     this.#unread = new UnreadEvents(events, (key) => this.#feed.committedAt(key));
     this.#feed.unread.add(this.#unread);
     return this.#takeUnread(this.#unread);
@@ -282,7 +296,22 @@ export class GroupWatch implements Watch {
 
   /** Called when a flush is committed. The watch goes back to scanning, which sends the deletes. */
   noteFlush(): void {
-    if (this.#live && this.flushed.hasUnsentDeletes) this.#leaveLive();
+    if (this.#live && !this.#takesFlush && this.flushed.hasUnsentDeletes) this.#leaveLive();
+  }
+
+  get #takesFlush(): boolean {
+    return this.follows && this.#live && this.#feed.flush?.marks.hasParts === false;
+  }
+
+  /** Called after the other entries of the flush's write, because the flush hides those too. */
+  queueFlush(): void {
+    const { flush } = this.#feed;
+    if (flush === undefined || !this.#takesFlush) return;
+    this.flushed.know(flush.entry.sequence);
+    const summary = summaryOfFlush(flush);
+    if (summary === undefined) return;
+    this.#waiting.push({ type: "changes", token: "", entries: [summary] });
+    this.onWake();
   }
 
   /** Resets a watch that still waits for the later epoch of its token. */
@@ -310,6 +339,11 @@ export class GroupWatch implements Watch {
   #leaveLive(): void {
     if (this.#live) {
       this.#position = this.#readUpTo();
+      if (this.follows && this.#waiting.some(hasFlush) && INJECTED_BUG !== "flush-dropped") {
+        // The client now needs that flush's deletes after all, and nobody has collected them.
+        this.flushed.know(this.#position);
+        this.dropped?.abandon();
+      }
       this.#live = false;
       this.#mustAnnounceGap = true;
       this.#waiting = [];
@@ -478,6 +512,10 @@ export class GroupWatch implements Watch {
   }
 }
 
+function hasFlush(event: WatchEvent): boolean {
+  return event.type === "changes" && event.entries.some(isFlushEntry);
+}
+
 /** The index that must be built before a scan can read its next page, if any. */
 function missingIndex(replica: Replica, position: number, lacksFlush: boolean) {
   const { indexes } = replica;
@@ -485,12 +523,12 @@ function missingIndex(replica: Replica, position: number, lacksFlush: boolean) {
   return lacksFlush && replica.hasHiddenKeys && !indexes.hasKeyOrder ? "keyOrder" : undefined;
 }
 
-/** How much of a watcher's buffer these entries take. */
-export function sizeOfEntries(entries: readonly Entry[]): Size {
-  const units = entries.reduce(
-    (total, entry) => total + (entry.value?.length ?? 0) + chunkedBytes(entry),
-    0,
-  );
+/** How much of a watcher's buffer these entries take, with or without the chunks of strings. */
+export function sizeOfEntries(entries: readonly Entry[], isJoined = true): Size {
+  let units = 0;
+  for (const entry of entries) {
+    units += (entry.value?.length ?? 0) + (isJoined ? chunkedBytes(entry) : 0);
+  }
   return { entries: entries.length, units };
 }
 

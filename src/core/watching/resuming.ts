@@ -2,6 +2,7 @@
  * Decides whether a state still has the writes that a resuming watcher has seen. It may lack them
  * if it was put back from a copy, or has lost its last writes in a power failure.
  */
+import { INJECTED_BUG } from "../contracts/injected-bug.ts";
 import type { EndedEpoch } from "../contracts/protocol/group-record.ts";
 import type { ResumeToken } from "./token.ts";
 
@@ -18,6 +19,7 @@ export interface ResumedState {
 
 export function standingOf({ epoch, sequence }: ResumeToken, state: ResumedState): Standing {
   const { history = [], committed, isAlone } = state;
+  if (INJECTED_BUG === "position-reused") return "kept";
   if (epoch === undefined || epoch === state.epoch) {
     // A single node names its epoch in all tokens, so one without an epoch precedes its start.
     const last = epoch === undefined ? (history.at(-1)?.last ?? committed) : committed;

@@ -13,25 +13,33 @@ import { type GroupWatch, sizeOfEntries } from "./group-watch.ts";
 const ANY_LENGTH = -1;
 
 export class Watches {
+  /** The backups that follow. The feed makes their events itself, so `notify` skips them. */
+  readonly following = new Set<GroupWatch>();
   readonly #byPrefix = new Map<string, Set<GroupWatch>>();
   /** How many of the watched prefixes have each length. */
   readonly #lengths = new Map<number, number>();
 
   get size(): number {
-    return this.#byPrefix.size;
+    return this.#byPrefix.size + this.following.size;
   }
 
-  get backups(): Iterable<GroupWatch> {
-    return this.#byPrefix.get(EVERY_DATABASE) ?? [];
+  eachBackup(call: (watch: GroupWatch) => void): void {
+    this.#byPrefix.get(EVERY_DATABASE)?.forEach(call);
+    this.following.forEach(call);
   }
 
   add(watch: GroupWatch): void {
+    if (watch.follows) {
+      this.following.add(watch);
+      return;
+    }
     const { prefix } = watch;
     if (!this.#byPrefix.has(prefix)) this.#count(prefix, 1);
     this.#byPrefix.getOrInsert(prefix, new Set()).add(watch);
   }
 
   delete(watch: GroupWatch): void {
+    this.following.delete(watch);
     const watches = this.#byPrefix.get(watch.prefix);
     watches?.delete(watch);
     if (watches?.size === 0) {
@@ -46,6 +54,7 @@ export class Watches {
     isShown: (prefix: string, key: string) => boolean,
     make: (entries: readonly Entry[]) => WatchEvent,
   ): void {
+    if (this.#byPrefix.size === 0) return;
     // Most writes have no watcher, so allocate nothing for them.
     let wanted: Map<string, Entry[]> | undefined;
     for (const entry of write) {
@@ -77,6 +86,7 @@ export class Watches {
         call(watch);
       }
     }
+    this.following.forEach(call);
   }
 
   #count(prefix: string, change: 1 | -1): void {

@@ -39,7 +39,17 @@ export function ownRanges(parts: RangeParts): Ranges {
     },
     usage: () => Promise.reject(notForwardable("usage")),
     streamSnapshot: () => Promise.reject(notForwardable("backup")),
+    streamChanges,
   };
+}
+
+/** The writes of different partitions have no common order, so no mark could name a state. */
+async function streamChanges(): Promise<never> {
+  throw refusal(
+    "invalid_request",
+    "A partitioned cluster can't be archived; take ordinary backups of it instead.",
+    { field: "follow" },
+  );
 }
 
 function notForwardable(what: string) {
@@ -138,7 +148,8 @@ export function clusterRanges(parts: RangeParts, own: Ranges) {
     for (const each of watches) each.close();
   }
 
-  return { ...clusterScans(parts, own), watch, streamSnapshot, watchReplicas, hold, stop };
+  const streams = { watch, streamSnapshot, streamChanges, watchReplicas };
+  return { ...clusterScans(parts, own), ...streams, hold, stop };
 }
 
 /** Whether this worker has replicas of these partitions, and all have lost their primary. */

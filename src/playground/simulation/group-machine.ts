@@ -38,8 +38,9 @@ export abstract class GroupMachine extends NodeMachine<SimulatedProcess, GroupWo
     const process = this.createProcess((stepped) => world.stepped(stepped));
     const { name, gate, clock, random } = process;
     const network = world.network.endpoint(process);
+    const program = this.programOf(process);
     const disk = { storage: this.openStorage(process), createFile: this.disk?.createFile };
-    const parts = { clock, ...this.programOf(process), ...disk, random, network };
+    const parts = { clock, ...program, ...disk, random, network };
     const node = new Node(parts);
     const forwarding = startForwarding(node, parts, (stack) => world.unexpectedError(name, stack));
     Object.assign(process, { node, forwarding, service: groupServiceOf(node) });

@@ -74,6 +74,19 @@ function lossWarnings(losses: readonly string[]): string[] {
 }
 
 /**
+ * The workers that the controller has rejected. A controller that is too old to name its release
+ * may mistake an upgraded worker for an older one, so its advice on upgrades is replaced.
+ */
+export function refusalsOf({ refused, release }: ControllerStatus): ControllerStatus["refused"] {
+  if (release !== undefined) return refused;
+  const message =
+    "The controller's release is too old for a rolling upgrade; stop all nodes, upgrade them " +
+    "all, and start them again (if they keep no data on disk, take a backup first and restore it " +
+    "afterward).";
+  return refused.map((one) => (one.error === "upgrade_first" ? { ...one, message } : one));
+}
+
+/**
  * Extends the controller's advice with what only the workers know: whether they are loading, and
  * whether they have disks.
  */

@@ -4,7 +4,13 @@ import { count, list } from "#base/text/words.ts";
 import type { Finding, Overview, OverviewNode } from "#core/contracts/api/overview.ts";
 import type { ControllerName, ControllerStatus, WorkerView } from "#core/contracts/api/status.ts";
 import { workerCatchUps } from "./catch-up.ts";
-import { adviceOf, standbyWarnings, warningsOf, workerPairWarnings } from "./cluster-notes.ts";
+import {
+  adviceOf,
+  refusalsOf,
+  standbyWarnings,
+  warningsOf,
+  workerPairWarnings,
+} from "./cluster-notes.ts";
 import { note } from "./note.ts";
 import { figuresOf, plainNote } from "./overview-parts.ts";
 import { unlessCut } from "./pairs.ts";
@@ -72,7 +78,7 @@ export function clusterOverview(seen: SeenCluster): Overview {
       : withoutController(seen, down),
     warnings: [
       ...(status ? warningsOf(status, reports) : []),
-      ...(status?.refused ?? []).map(({ id, message }) =>
+      ...(status ? refusalsOf(status) : []).map(({ id, message }) =>
         note(`The worker ${id} was rejected: ${message}`),
       ),
       ...(advice ? [note(advice)] : down.length > 0 ? [note(absent)] : []),
@@ -126,10 +132,11 @@ function lagsOf(status: ControllerStatus | undefined): ReadonlyMap<string, numbe
 
 /** Reports the most serious condition. */
 export function clusterHeadline(status: ControllerStatus): Finding {
-  const { workers, partitions, problem, refused } = status;
+  const { workers, partitions, problem } = status;
   if (problem !== null) {
     return { tone: "bad", title: "The controller can't make decisions.", sentence: problem };
   }
+  const refused = refusalsOf(status);
   const [refusal] = refused;
   if (workers.length === 0 && refusal !== undefined) {
     const title = refused.length === 1 ? "A worker was rejected." : "Workers were rejected.";
@@ -153,6 +160,10 @@ export function clusterHeadline(status: ControllerStatus): Finding {
   }
   const down = workers.filter((worker) => worker.status === "down").map((worker) => worker.id);
   const away = down.length === 0 ? "" : `${list(down)} ${down.length === 1 ? "is" : "are"} down.`;
+  const stall = whyDrainStalls(status);
+  if (stall !== undefined) {
+    return { tone: "warn", title: "The drain can't finish.", sentence: `${away} ${stall}`.trim() };
+  }
   const work = statesInWords(status);
   if (away !== "" || work !== "") {
     const served = `Failover is complete: all ${replicasInWords(status)}.`;
@@ -168,6 +179,18 @@ export function clusterHeadline(status: ControllerStatus): Finding {
     return { tone: "warn", title: "There is no standby controller.", sentence };
   }
   return { tone: "ok", title: "Healthy.", sentence };
+}
+
+/** A replica can move only to a worker that has no replica of that partition yet. */
+function whyDrainStalls({ workers, cluster }: ControllerStatus): string | undefined {
+  const waiting = workers.filter((one) => one.status === "draining" && one.partitions > 0);
+  const able = workers.filter((one) => one.status === "up").length;
+  const replicas = cluster?.replicas ?? 0;
+  if (waiting.length === 0 || able >= replicas) return undefined;
+  return (
+    `Each partition has ${count(replicas, "replica")}, but only ${count(able, "worker")} can ` +
+    `hold one. Start another worker, or stop draining ${list(waiting.map(({ id }) => id))}.`
+  );
 }
 
 /** For example, `64 partitions have 3 replicas on 4 workers`. */

@@ -93,7 +93,7 @@ export function createApp(options: NodeAppOptions) {
     watch(parts),
     partitioned ? workerStatus(parts, partitioned) : status(parts, statusData(service)),
     overview(directory),
-    via(createVia(directory, options.forwardTimeoutMs, options.connections), "node"),
+    via(createVia(directory, options.forwardTimeoutMs, connections), "node", !partitioned),
     config(parts),
     writeTrace(parts),
     promote(parts),

@@ -18,6 +18,8 @@ export interface Extension extends Pick<Interpreter, "wrote"> {
   /** Describes the Redis or Valkey version that the RDB files must suit. */
   readonly origin?: () => Partial<Origin>;
   readonly unixClock?: OldClock;
+  /** How many copies of the data one save writes. */
+  readonly savedCopies?: number;
   wrap?(storage: NodeStorage): NodeStorage;
   /**
    * Returns advice for the operator if there are Redis files that have not been loaded. Starting a

@@ -12,11 +12,19 @@ import type { Node } from "#core/replication/node/node.ts";
  * A memory limit already includes this share for requests in progress; see base/memory/shares.ts.
  */
 const USUAL_REQUESTS_SHARE = 1 / 4;
+/** A check of the resident memory costs as much as several writes, so it has a minimum gap. */
+const CHECK_EVERY_MS = 4;
 
 export function createGarbage(limitBytes: number): YoungGarbage {
   const garbage = new YoungGarbage(systemClock);
   garbage.limit = new ResidentLimit({ limitBytes });
-  useMemoryCheck((droppedBytes) => garbage.limit?.check(droppedBytes));
+  let checkedAtMs = 0;
+  useMemoryCheck((droppedBytes) => {
+    const nowMs = systemClock.nowMs();
+    if (!droppedBytes && nowMs - checkedAtMs < CHECK_EVERY_MS) return;
+    checkedAtMs = nowMs;
+    garbage.limit?.check(droppedBytes);
+  });
   systemClock.scheduler.onBusyTurn = (ms) => garbage.made(ms * BUSY_MS_GARBAGE_BYTES);
   return garbage;
 }

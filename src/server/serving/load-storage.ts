@@ -18,7 +18,7 @@ import { uncheckedFile } from "#core/storage/disk/files-in-use.ts";
 import { createMemoryStorage } from "#core/storage/memory.ts";
 import type { MigrationOptions } from "#core/storage/migrations/node-file.ts";
 import { snapshotDirectory, snapshotPathOf } from "#core/storage/snapshots/snapshot-directory.ts";
-import { StorageWithFiles } from "#core/storage/snapshots/snapshot-files.ts";
+import { type FileOptions, StorageWithFiles } from "#core/storage/snapshots/snapshot-files.ts";
 import { openSqliteStorage, openSqliteStorageInSteps } from "#core/storage/sqlite.ts";
 import type { DiskStorage } from "#core/storage/sqlite-storage.ts";
 import { FileGuard } from "./file-guard.ts";
@@ -40,10 +40,12 @@ const ROW_GARBAGE_BYTES = 400;
 /** The garbage of a migration, as a multiple of the size of the rows that it reads. */
 const MIGRATION_GARBAGE = 4;
 
-export interface LoadOptions {
+export interface LoadOptions extends Pick<FileOptions, "savedCopies"> {
   readonly directory: string | undefined;
   readonly nodeId: string;
   readonly maxMemoryBytes: number;
+  /** The process's limit, if `maxMemoryBytes` is a lower one for the data. */
+  readonly processBytes?: number;
   /** Whether the settings make this a node without peers. */
   readonly isSingle?: boolean;
   readonly unixClock?: MigrationOptions["unixClock"];
@@ -75,9 +77,7 @@ export interface NodeStorage
         | "passMilestoneAtOnce"
       >
     > {
-  /**
-   * Verifies the database rows that a start from a memory image did not read. Throws StorageError.
-   */
+  /** Verifies the data that a start from a memory image did not load. Throws StorageError. */
   verifying?(): Generator<number>;
   /** Checks that the files in use are in place. If not, commits throw the error that it returns. */
   checkFiles?(): FilesLost | undefined;
@@ -95,7 +95,7 @@ export function loadSlice(signal: StopSignal) {
 
 /** Uses memory storage if there is no directory. Rejects with StorageError if it is unusable. */
 export async function loadStorage(options: LoadOptions): Promise<NodeStorage> {
-  const { directory, nodeId, maxMemoryBytes, logger, signal, report } = options;
+  const { directory, maxMemoryBytes, logger, signal, report } = options;
   if (directory === undefined) return createMemoryStorage();
   const bytes = storedBytes(directory);
   const image = new RestartImage(directory, maxMemoryBytes, logger);
@@ -105,7 +105,7 @@ export async function loadStorage(options: LoadOptions): Promise<NodeStorage> {
   ): NodeStorage => ({
     durable: true,
     files,
-    space: storage.space,
+    space: files.space ?? storage.space,
     load: () => files.load(),
     commit: (changes) => guard.commit(files, changes),
     checkFiles: () => guard.check(),
@@ -117,16 +117,16 @@ export async function loadStorage(options: LoadOptions): Promise<NodeStorage> {
     passMilestone: () => storage.passMilestone(),
     passMilestoneAtOnce: (sync) => storage.passMilestoneAtOnce(sync),
     deferred: storage.deferred,
-    verifying: () => image.verifying(storage),
+    verifying: () => image.verifying(storage, files),
     close: (replicas) =>
       storage.close((isIntact) => {
         if (replicas && needsImage(directory, replicas))
           image.save(isIntact ? replicas : new Map());
       }),
   });
-  const { isSingle = false, unixClock, garbage } = options;
+  const { isSingle = false, garbage } = options;
   const onStrayFiles = isSingle ? logStrayFiles(logger) : undefined;
-  const opening = { directory, nodeId, maxMemoryBytes, isSingle, onStrayFiles, unixClock, logger };
+  const opening = { ...options, directory, isSingle, onStrayFiles };
   // Open a small directory in one step, unless it has snapshot files. This shortcut does not read a
   // partition until that partition is opened, which is too late to reject a damaged file.
   // Either way of opening reports a directory that can't be read.
@@ -188,8 +188,9 @@ function needsImage(directory: string, replicas: Map<number, Replica>): boolean 
 }
 
 /** Adds the snapshot files to the database, and guards all of them against a removal. */
-function withFiles(rows: DiskStorage, directory: string, { adviceOnLoss, logger }: LoadOptions) {
-  const files = new StorageWithFiles(rows, snapshotDirectory(directory, rows));
+function withFiles(rows: DiskStorage, directory: string, options: LoadOptions) {
+  const { adviceOnLoss, logger, savedCopies } = options;
+  const files = new StorageWithFiles(rows, snapshotDirectory(directory, rows), { savedCopies });
   function findLostSnapshot(): FilesLost | undefined {
     try {
       const name = files.findLost();
@@ -222,7 +223,8 @@ interface GroupLoad extends LoadOptions {
 export function logStrayFiles(logger: Logger): (paths: readonly string[]) => void {
   const reason =
     "The database was restored over the files of another run, whose writes do not apply to it. " +
-    "Those files were set aside, and may be deleted.";
+    "Those files were set aside. To return to the database that was replaced, put it back and " +
+    "remove .stray from their names; otherwise delete them.";
   return (paths) => logger.warn("storage.restored", { files: paths.join(), reason });
 }
 
@@ -240,7 +242,7 @@ function* loadGroups(
       groups.push({ ...stored, entries: new LoadedEntries(replica) });
       continue;
     }
-    const steps = loadInSteps(stored.entries, stored.file);
+    const steps = loadInSteps(stored);
     let step = steps.next();
     for (; !step.done; step = steps.next()) {
       const { entries, bytes } = step.value;

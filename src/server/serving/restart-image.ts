@@ -7,10 +7,11 @@ import { join } from "node:path";
 import type { Logger } from "#base/logging/log.ts";
 import { DATABASE_FILE } from "#base/process/data-names.ts";
 import { isPresent } from "#base/tolerate.ts";
-import { StorageError } from "#core/contracts/interfaces/storage.ts";
+import { type SnapshotFiles, StorageError } from "#core/contracts/interfaces/storage.ts";
 import type { Replica } from "#core/entries/replica.ts";
 import { imagePathOf } from "#core/storage/database/data-directory.ts";
 import { toStorageError } from "#core/storage/disk/disk-error.ts";
+import { readBlocks } from "#core/storage/snapshots/file-format.ts";
 import { type ImageContext, readImage, writeImage } from "#core/storage/snapshots/image-file.ts";
 import { NoImage } from "#core/storage/snapshots/image-stream.ts";
 import type { DiskStorage } from "#core/storage/sqlite-storage.ts";
@@ -64,17 +65,19 @@ export class RestartImage {
   }
 
   /**
-   * Verifies the database rows, which a start from the image does not read. Does nothing once the
-   * verification has succeeded.
+   * Verifies the database rows and the snapshot files, which a start from the image does not load.
+   * Does nothing once the verification has succeeded.
    */
-  *verifying(storage: DiskStorage): Generator<number> {
+  *verifying(storage: DiskStorage, files: SnapshotFiles): Generator<number> {
     if (this.#unverifiedStarts === 0) return;
-    for (const [group, entries] of this.#unverified) yield* storage.verifying(group, entries);
+    for (const [group, entries] of this.#unverified) {
+      yield* storage.verifying(group, entries, verifyingFile(files, group));
+    }
     this.#unverifiedStarts = 0;
     this.#logger.info("storage.verified");
   }
 
-  /** Saves the image. The replicas must equal their rows in the database, which must be closed. */
+  /** Saves the image. The replicas must equal what is stored, and the database must be closed. */
   save(replicas: Map<number, Replica>): void {
     const unverifiedStarts = this.#unverifiedStarts;
     const entries = entriesIn(replicas);
@@ -98,6 +101,16 @@ export class RestartImage {
     const known = toStorageError(error, this.#context.databasePath);
     if (known instanceof NoImage || known instanceof StorageError) return known.message;
     throw error;
+  }
+}
+
+/** Yields the size of each block. It ends early once the node has replaced or merged the file. */
+function* verifyingFile(files: SnapshotFiles, group: number): Generator<number> {
+  const file = files.adopted.get(group);
+  if (file === undefined) return;
+  for (const { length } of readBlocks(file, files.directory)) {
+    yield length;
+    if (files.adopted.get(group) !== file) return;
   }
 }
 

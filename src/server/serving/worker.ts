@@ -61,6 +61,7 @@ export function serveWorker(
         end: async () => {
           await worker.leave(LEAVE_MS);
           await worker.drain(DRAIN_MS);
+          worker.node.journal.endTurnNow();
           controller.stop();
           worker.stop();
         },

@@ -1,7 +1,7 @@
 /** A worker's client for the controller, with one HTTP request per heartbeat. */
 
 import { tryParse } from "#base/encoding/json-text.ts";
-import { errorIn, type KvError } from "#base/errors.ts";
+import { errorIn, type KvError, refusal } from "#base/errors.ts";
 import { DialError, whyClosed } from "#base/net/dial.ts";
 import { requestTo } from "#base/net/http-connection.ts";
 import { HttpPool } from "#base/net/http-pool.ts";
@@ -11,6 +11,7 @@ import type {
   HeartbeatAnswer,
   ListedController,
 } from "#core/contracts/protocol/heartbeat.ts";
+import { runsOldRelease } from "#core/contracts/protocol/protocol.ts";
 
 /**
  * The client rejects with a KvError if the controller refuses, and with an Error if it is
@@ -34,6 +35,10 @@ export function createHttpController(address: string, timeoutMs: number): Listed
       if (response.status !== 200) {
         const error = errorIn(answer, response.status);
         if (error !== undefined && isUnavailable(error)) throw new Error(error.message);
+        // Only old controllers give this reason, when they mistake this worker for an older one.
+        if (error?.details.reason === "upgrade_first") {
+          throw refusal("upgrade_first", `${runsOldRelease("The controller")}.`);
+        }
         throw error ?? strangeAnswer(address, `HTTP ${response.status}`);
       }
       if (!isHeartbeatAnswer(answer)) {

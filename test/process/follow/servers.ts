@@ -2,6 +2,7 @@
 import { afterEach } from "bun:test";
 import { connect as connectTo, createServer } from "node:net";
 import { Cluster, Redis } from "ioredis";
+import { untilFormed } from "../../support/http/until-answer.ts";
 import { freePort, freePorts } from "../../support/processes/free-port.ts";
 import {
   type GroupNode,
@@ -79,7 +80,8 @@ export function followServers() {
   ) {
     const ports = freePorts(kind === "node" ? 1 : 3);
     const group = { MEMBERS: ports.map((it) => `${HOST}:${it}`).join(), FAILOVER_TIMEOUT: "2s" };
-    const shared = kind === "cluster" ? fleet.startController(env) : kind === "group" ? group : {};
+    const shared: Env =
+      kind === "cluster" ? fleet.startController(env) : kind === "group" ? group : {};
     const nodes = ports.map((port, at) =>
       fleet.start({
         ...shared,
@@ -91,6 +93,7 @@ export function followServers() {
       }),
     );
     await Promise.all(nodes.map(waitUntilReady));
+    if (shared.CONTROLLER !== undefined) await untilFormed(shared.CONTROLLER);
     const [first, port] = [nodes[0] as GroupNode, Number(nodes.at(-1)?.env.REDIS_PORT)];
     await waitUntil(async () =>
       /"upgraded":true/.test(await (await fetch(`${first.url}/status`)).text()),

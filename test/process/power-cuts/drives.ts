@@ -10,9 +10,11 @@
  */
 import { dlopen, ptr } from "bun:ffi";
 import * as fs from "node:fs";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { attempt } from "#base/attempt.ts";
+import { DATA_FOLDER } from "#base/process/data-names.ts";
 import type { Random } from "#base/random.ts";
+import { snapshotsIn } from "#core/storage/database/data-directory.ts";
 import { chance, pick } from "../../simulation/draw.ts";
 import { PrivateVolume } from "../../support/faults/private-volume.ts";
 import { has, hasLinux, succeeds } from "../../support/runner/needs.ts";
@@ -26,7 +28,8 @@ export interface DriveOptions {
   readonly mountOptions?: string;
 }
 
-const DRIVE_BYTES = 512 * 2 ** 20;
+/** With many `KEYS`, a smaller drive would count as short, and its node would write only rows. */
+const DRIVE_BYTES = (process.env.KEYS ? 2_048 : 512) * 2 ** 20;
 const RACK_BYTES = 4 * DRIVE_BYTES;
 
 const XFS_IOC_GOINGDOWN = 0x8004587d;
@@ -83,6 +86,14 @@ export class Drives implements Disposable {
   /** Wraps a command so that it sees the drives. It dies with the test, and so releases them. */
   enter(command: readonly string[]): string[] {
     return this.#volume.enter(["setpriv", "--pdeathsig", "KILL", ...command]);
+  }
+
+  /** The names of the snapshot files on each drive. */
+  snapshotFiles(): string[][] {
+    return this.#names.map((name) => {
+      const data = join(this.#outside(name), "data");
+      return [data, join(data, DATA_FOLDER)].flatMap(snapshotsIn).map((path) => basename(path));
+    });
   }
 
   /** Makes random pages of the unsynced files durable, as the kernel may at any time. */

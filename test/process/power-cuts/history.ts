@@ -4,7 +4,7 @@
  */
 import { createHash } from "node:crypto";
 import type { Random } from "#base/random.ts";
-import type { Wire } from "../../redis/wire.ts";
+import { times, type Wire } from "../../redis/wire.ts";
 import { between, chance, logUniform } from "../../simulation/draw.ts";
 import { type DumpedKey, dumpServer, runCommands } from "../../support/data/redis-dataset.ts";
 import type { Mode } from "./servers.ts";
@@ -13,6 +13,9 @@ import type { Mode } from "./servers.ts";
 const UNSYNCED_MS_MAX = 2_000;
 /** Under `kvnode serve`, a start may shift expiry times. See test/redis/allowances.md. */
 const EXPIRY_DRIFT_MS_MAX = 5_000;
+/** The number of small keys that one transaction overwrites, and the size of their values. */
+const CHURNED_AT_ONCE_MAX = 5_000;
+const CHURNED_BYTES = 50_000;
 
 interface Transaction {
   readonly number: number;
@@ -25,21 +28,32 @@ interface Transaction {
   refusal?: string;
 }
 
+interface Options {
+  readonly random: Random;
+  readonly modelPort: number;
+  readonly mode: Mode;
+  /** The transactions also overwrite and delete this many small keys, over and over. */
+  readonly churnedKeys?: number | undefined;
+}
+
 export class History {
   /** The transactions since the last check. */
   sent: Transaction[] = [];
   readonly #random: Random;
   readonly #modelPort: number;
   readonly #mode: Mode;
+  readonly #churnedKeys: number;
+  #churned = 0;
   /** The witnesses that the last check found, and that no transaction has deleted since. */
   #deletable: string[] = [];
   #number = 0;
   #promisedUntilMs = 0;
 
-  constructor(options: Readonly<{ random: Random; modelPort: number; mode: Mode }>) {
+  constructor(options: Options) {
     this.#random = options.random;
     this.#modelPort = options.modelPort;
     this.#mode = options.mode;
+    this.#churnedKeys = options.churnedKeys ?? 0;
   }
 
   /** Every transaction that was acknowledged by this `performance.now()` must survive. */
@@ -111,14 +125,29 @@ export class History {
     const commands = [
       ["INCRBY", "sum", `${number}`],
       // Large values fill the commit log, and so bring on checkpoints.
-      ["SET", witness, text(logUniform(random, 10, 700_000))],
+      ["SET", witness, text(logUniform(random, 10, this.#churnedKeys ? 1_000 : 700_000))],
       ["SET", some("string"), text(logUniform(random, 10, 20_000)), "EXAT", `${4e9 + 60 * number}`],
       ["HSET", some("hash"), some("field"), `${number}`],
       ["ZADD", some("zset"), `${number}`, `${between(random, 1, 500)}`],
       ["RPUSH", list, text(100)],
       ["LTRIM", list, "-200", "-1"],
+      ...this.#churn(number),
     ];
     return { number, witness, adds: true, commands };
+  }
+
+  /** Changes so many keys that a snapshot file is cheaper than their rows. */
+  #churn(number: number): string[][] {
+    const keys = this.#churnedKeys;
+    if (keys === 0) return [];
+    const length = Math.min(Math.ceil(keys / 20), CHURNED_AT_ONCE_MAX);
+    const value = `${number}`.padEnd(CHURNED_BYTES / length, ".");
+    const pairs = times(length, () => [`churn:${this.#churned++ % keys}`, value]);
+    const deleted = times(10, () => `churn:${between(this.#random, 0, keys)}`);
+    return [
+      ["MSET", ...pairs.flat()],
+      ["DEL", ...deleted],
+    ];
   }
 }
 

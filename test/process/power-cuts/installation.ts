@@ -15,11 +15,17 @@ type Moment = (typeof MOMENTS)[number];
 
 /** A second more than deferred syncs may take. */
 const PAUSE_MS = 3_000;
+/** Far more transactions than a churn needs to reach checkpoints into snapshot files. */
+const ADDED_MAX = 5_000;
 
 export interface Scenario extends Omit<DriveOptions, "count"> {
   readonly mode: Mode;
   /** Leaves the nodes only this much room, which they fill before each cut. */
   readonly freeBytes?: number;
+  /** A load on this many small keys. Each cut then waits for checkpoints into snapshot files. */
+  readonly churnedKeys?: number;
+  /** A low limit shortens the spans of the log. */
+  readonly maxMemory?: string;
   /** By default, all of them. */
   readonly moments?: readonly Moment[];
 }
@@ -33,13 +39,13 @@ export interface Run {
 
 /** Rejects at the first violation. Resolves to a summary. */
 export async function play(scenario: Scenario, { seed, rounds, directory }: Run): Promise<string> {
-  const { mode, freeBytes, moments = MOMENTS } = scenario;
+  const { mode, freeBytes, churnedKeys, moments = MOMENTS } = scenario;
   const random = createSeededRandom(seed);
   await using model = await startRedisServer({ directory });
   using drives = await Drives.create({ ...scenario, count: mode.nodes });
   if (freeBytes) drives.shrinkTo(freeBytes);
   const data = createSeededRandom(seed + 1);
-  const history = new History({ random: data, modelPort: model.port, mode });
+  const history = new History({ random: data, modelPort: model.port, mode, churnedKeys });
   await using installation = new Installation({ scenario, drives, history, random });
   const order = shuffled(random, moments);
   let step = "the first start";
@@ -58,8 +64,12 @@ export async function play(scenario: Scenario, { seed, rounds, directory }: Run)
   } catch (error) {
     throw new Error(`In ${step}: ${(error as Error).message}\n${installation.logs}`);
   }
-  const { cuts, sent, refused, lost } = installation.counts;
-  return `${cuts} cuts, ${sent} transactions, ${refused} refused, ${lost} lost before their sync`;
+  const { cuts, sent, refused, lost, withFile, withTwoFiles } = installation.counts;
+  if (churnedKeys && withFile === 0) throw new Error("No cut has left a snapshot file.");
+  return (
+    `${cuts} cuts, ${sent} transactions, ${refused} refused, ${lost} lost before their sync; ` +
+    `${withFile} cuts left a snapshot file, and ${withTwoFiles} of them a second one`
+  );
 }
 
 interface Parts {
@@ -70,7 +80,7 @@ interface Parts {
 }
 
 class Installation implements AsyncDisposable {
-  readonly counts = { cuts: 0, sent: 0, refused: 0, lost: 0 };
+  readonly counts = { cuts: 0, sent: 0, refused: 0, lost: 0, withFile: 0, withTwoFiles: 0 };
   readonly #parts: Parts;
   readonly #launch: () => Server[];
   #servers: Server[] = [];
@@ -79,7 +89,7 @@ class Installation implements AsyncDisposable {
 
   constructor(parts: Parts) {
     this.#parts = parts;
-    this.#launch = launcherOf(parts.scenario.mode, parts.drives);
+    this.#launch = launcherOf(parts.scenario.mode, parts.drives, parts.scenario.maxMemory);
   }
 
   get logs(): string {
@@ -106,6 +116,7 @@ class Installation implements AsyncDisposable {
 
   async writeAndCut(moment: Moment): Promise<void> {
     const { scenario, history, random } = this.#parts;
+    const usesFiles = this.#watchFiles();
     const server = pick(random, this.#servers);
     using wire = new Wire(server.port);
     const writer = new AbortController();
@@ -113,10 +124,12 @@ class Installation implements AsyncDisposable {
     const count = between(random, 20, 300);
     const added = () => history.sent.filter((it) => it.adds && it.acknowledgedAtMs).length;
     const refusal = () => history.sent.findLast((it) => it.refusal)?.refusal;
-    const isEnough = () => (scenario.freeBytes ? added() > 0 && refusal() : added() >= count);
+    const isEnough = () =>
+      scenario.freeBytes ? added() > 0 && refusal() : usesFiles() && added() >= count;
     // Each wait demands progress, so that a slow machine may take its time to fill a volume.
     while (!isEnough()) {
       const before = added();
+      if (before > ADDED_MAX && !usesFiles()) throw new Error("No span goes into a snapshot file.");
       const what = `a write that adds data (last refusal: ${refusal()})`;
       await server.until(() => added() > before || isEnough(), { what });
     }
@@ -135,6 +148,20 @@ class Installation implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await stopAll(this.#servers, "SIGKILL");
+  }
+
+  /** Returns a function that tells whether each node has begun two snapshot files since now. */
+  #watchFiles(): () => boolean {
+    const { scenario, drives } = this.#parts;
+    if (!scenario.churnedKeys) return () => true;
+    const before = drives.snapshotFiles();
+    const seen = before.map((names) => new Set(names));
+    return () => {
+      for (const [at, names] of drives.snapshotFiles().entries()) {
+        for (const name of names) seen[at]?.add(name);
+      }
+      return before.every(({ length }, at) => (seen[at]?.size ?? 0) >= length + 2);
+    };
   }
 
   /** Returns a promise if the server is asked to confirm that the transactions are durable. */
@@ -175,5 +202,8 @@ class Installation implements AsyncDisposable {
     for (const server of this.#servers) checkLog(server);
     await drives.restorePower();
     this.counts.cuts++;
+    const files = Math.max(...drives.snapshotFiles().map(({ length }) => length));
+    if (files > 0) this.counts.withFile++;
+    if (files > 1) this.counts.withTwoFiles++;
   }
 }

@@ -12,6 +12,9 @@ import { MODES } from "./servers.ts";
 
 const ROUNDS = Number(process.env.ROUNDS ?? MOMENTS.length);
 if (!Number.isInteger(ROUNDS) || ROUNDS < 1) throw new Error("Set ROUNDS to a positive integer.");
+const KEYS = Number(process.env.KEYS ?? 0);
+/** A low memory limit brings on many checkpoints, but has no room for many keys. */
+const CHURN = KEYS > 0 ? { churnedKeys: KEYS } : { churnedKeys: 4_000, maxMemory: "192MiB" };
 const TIMEOUT_MS = (ROUNDS + 2) * 60_000;
 
 const newDirectory = temporaryDirectories();
@@ -32,6 +35,7 @@ describe("a power cut leaves a prefix with all promised transactions", () => {
   for (const fileSystem of ["ext4", "xfs", "btrfs"] as const) {
     for (const [name, mode] of Object.entries(MODES)) {
       prove(`${fileSystem}, ${name}`, { fileSystem, mode });
+      prove(`${fileSystem}, ${name}, snapshot files`, { fileSystem, mode, ...CHURN });
       // A node can keep room for itself only on a file system that overwrites in place.
       if (fileSystem === "btrfs") continue;
       prove(`${fileSystem}, ${name}, nearly full`, { fileSystem, mode, freeBytes: 48 * 2 ** 20 });

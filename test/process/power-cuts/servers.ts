@@ -35,7 +35,7 @@ export interface Server extends KvnodeProcess {
 }
 
 /** Returns a function that starts all nodes, each time with the same settings. */
-export function launcherOf({ flags }: Mode, drives: Drives): () => Server[] {
+export function launcherOf({ flags }: Mode, drives: Drives, maxMemory?: string): () => Server[] {
   const command = drives.enter(KVNODE_COMMAND);
   const nodes = drives.directories.map((dir) => ({ dir, port: freePort(), http: freePort() }));
   const MEMBERS = nodes.map(({ http }) => `${HOST}:${http}`).join();
@@ -44,9 +44,11 @@ export function launcherOf({ flags }: Mode, drives: Drives): () => Server[] {
     nodes.map(({ dir, port, http }) => {
       if (flags) {
         const args = ["redis-server", "--bind", HOST, "--port", `${port}`, "--dir", dir, ...flags];
-        return { ...startKvnode(args, { command }), port };
+        const env = maxMemory ? { KVNODE_MAX_MEMORY: maxMemory } : {};
+        return { ...startKvnode(args, { command, env }), port };
       }
-      const own = { HOST, PORT: `${http}`, REDIS_PORT: `${port}`, DATA_DIR: dir };
+      const limit = maxMemory ? { MAX_MEMORY: maxMemory } : {};
+      const own = { ...limit, HOST, PORT: `${http}`, REDIS_PORT: `${port}`, DATA_DIR: dir };
       const env = nodes.length > 1 ? { ...own, ...group, ADDRESS: `${HOST}:${http}` } : own;
       return { ...startKvnode(["serve"], { command, env }), port };
     });

@@ -6,6 +6,7 @@
 import { afterAll, expect, test } from "bun:test";
 import { redisNodes } from "../../redis/nodes.ts";
 import { times } from "../../redis/wire.ts";
+import { untilFormed } from "../../support/http/until-answer.ts";
 import { freePort } from "../../support/processes/free-port.ts";
 import { logged } from "../../support/processes/guarded-nodes.ts";
 import type { GroupNode } from "../../support/processes/kvnode-process.ts";
@@ -124,6 +125,7 @@ const SCENES: Readonly<Record<string, Scene>> = {
       const controller = nodes.start({ ...shape, ...own });
       const worker = nodes.start({ ...shape, NODE_ID: "w1", PORT, CONTROLLER: controller.url });
       await nodes.ready(worker);
+      await untilFormed(controller.url);
       return [controller, worker];
     },
     freezesOthers: true,

@@ -234,11 +234,13 @@ READONLY|MULTI|GET @a|READWRITE|EXEC|GET @a`),
     using blocked = new Wire(shards[0].ports[0]);
     using reader = new Wire(shards[0].ports[0]);
     using staying = new Wire(shards[0].ports[0]);
+    using tailing = new Wire(shards[0].ports[0]);
     const popped = blocked.ask("BLPOP {k}jobs 0");
-    const read = reader.ask("XREAD BLOCK 0 STREAMS {k}log $");
-    const stayed = staying.oneByOne(["READONLY", "XREAD BLOCK 0 STREAMS {k}log $"]);
+    const read = reader.ask("XREAD BLOCK 0 STREAMS {k}log 0");
+    const stayed = staying.oneByOne(["READONLY", "XREAD BLOCK 0 STREAMS {k}log 0"]);
+    const tailed = tailing.ask("XREAD BLOCK 0 STREAMS {k}log $");
     const info = async () => `${await ask(shards[0].ports[0], "INFO clients")}`;
-    await waitUntil(async () => (await info()).includes("blocked_clients:3"));
+    await waitUntil(async () => (await info()).includes("blocked_clients:4"));
 
     const replies = await expectSame(async ([owner], shard) => {
       using wire = new Wire(owner);
@@ -262,6 +264,9 @@ READONLY|MULTI|GET @a|READWRITE|EXEC|GET @a`),
     const pushed = await ask(owner, "RPUSH {k}jobs job", "LLEN {k}jobs", "XADD {k}log 1 f v");
     expect(pushed[1]).toBe(":1\r\n");
     expect((await stayed)[1]).toContain("1-0");
+    // Repeated at the new owner, `$` would have skipped that entry.
+    expect(await tailed).toContain("1-0");
+    expect(await tailing.ask("XREAD STREAMS {k}log 1")).toBe(moved);
   });
 
   describe("after a failover,", () => compareRoles(1));

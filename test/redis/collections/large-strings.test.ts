@@ -83,6 +83,19 @@ test("HEAD follows each change of a Redis string, and a minimal renewal has no v
   }
 });
 
+test("a minimal batch does not read the values that it renews", async () => {
+  const [leader] = group;
+  using wire = dial(leader);
+  await wire.ask(["SET", "renewed", "x".repeat(500_000)]);
+  // Together, the values would exceed what one batch may read.
+  const body = JSON.stringify({ do: Array(400).fill({ renew: "renewed", ttl: "1h" }) });
+  const headers = { prefer: "return=minimal" };
+  const answer = await fetch(`${leader.url}/batch`, { method: "POST", headers, body });
+  expect(await answer.json()).toMatchObject({ results: [] });
+  expect(await wire.ask("TTL renewed")).toMatch(/^:3\d{3}\r/);
+  await wire.ask("DEL renewed");
+});
+
 test("no read, event or backup has a change without those before it", async () => {
   const [leader, follower] = group;
   using writer = dial(leader);

@@ -10,7 +10,8 @@ import { comparable, type Unordered } from "./member-order.ts";
 
 type Command = readonly (string | number)[];
 /** A port on this machine. */
-export type ServerAddress = number | { readonly port: number; readonly password?: string };
+export type ServerAddress =
+  number | { readonly port: number; readonly password?: string; readonly tls?: { ca: string } };
 
 export interface DatasetOptions {
   readonly seed?: number;

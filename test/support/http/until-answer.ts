@@ -26,3 +26,12 @@ export function untilBody(url: string, holds: (body: Answer["body"]) => unknown)
 export async function untilReady(...urls: readonly string[]): Promise<void> {
   for (const url of urls) await untilStatus(200, "GET", `${url}/ready`);
 }
+
+/**
+ * Waits until each partition of this controller has a primary and synced replicas. The workers'
+ * `/ready` does not show that, because a worker is ready before it has any replicas.
+ */
+export async function untilFormed(controller: string): Promise<void> {
+  const isOk = ({ state }: { state: string }) => state === "ok";
+  await untilBody(`${controller}/map`, (map) => map.mapVersion > 0 && map.partitions.every(isOk));
+}

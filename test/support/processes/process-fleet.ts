@@ -1,5 +1,6 @@
 /** Three real nodes that hold the same data: a group, or the workers of a partitioned cluster. */
 import { afterEach } from "bun:test";
+import { untilFormed } from "../http/until-answer.ts";
 import { FAST_ROOT, temporaryDirectories } from "../runner/temporary-directory.ts";
 import { freePort, freePorts } from "./free-port.ts";
 import { type GroupNode, startNode, stopAll, waitUntilReady } from "./kvnode-process.ts";
@@ -42,6 +43,7 @@ export function processFleet() {
       return start({ ...shared, ...place, ...disk, ...env });
     });
     await Promise.all(nodes.map(waitUntilReady));
+    if (shared.CONTROLLER !== undefined) await untilFormed(shared.CONTROLLER);
     return nodes as Three;
   }
 

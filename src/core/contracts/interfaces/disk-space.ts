@@ -31,6 +31,10 @@ export interface DiskUse {
    * entries that are only in the commit log into rows.
    */
   readonly uncheckpointedBytes: number;
+  /** The size of the snapshot files that hold data. */
+  readonly snapshotBytes?: number;
+  /** An upper bound on the database space that is kept for merging those files. */
+  readonly owedBytes?: number;
 }
 
 /**
@@ -86,6 +90,11 @@ export function reserveFor(dataBytes: number): number {
   return Math.ceil(MIB + Math.min(dataBytes / 2, 8 * MIB) + dataBytes / 16);
 }
 
+/** Returns the size of the data, in rows and in snapshot files. */
+export function usedBytesOf({ dataBytes, snapshotBytes = 0 }: DiskUse): number {
+  return dataBytes + snapshotBytes;
+}
+
 /**
  * Returns the free space by which work may be refused in advance. Some volumes wrongly report 0, so
  * 0 counts as infinite, and a disk that is really full shows at the first write.
@@ -106,10 +115,12 @@ export function costOf(entries: number, bytes: number): DiskCost {
  */
 export function roomAfter(use: DiskUse, { logBytes, rowBytes }: DiskCost, share: number): number {
   const uncheckpointedBytes = use.uncheckpointedBytes + rowBytes;
-  const reserveBytes = reserveFor(use.dataBytes + uncheckpointedBytes);
+  const reserveBytes = reserveFor(usedBytesOf(use) + uncheckpointedBytes);
   // The reserve includes space for the log files, so count them as free, up to a quarter of it.
   const freeBytes = use.freeBytes + Math.min(use.logFileBytes, reserveBytes / 4) - logBytes;
-  const forRows = freeBytes + use.freePageBytes - uncheckpointedBytes - share * reserveBytes;
+  // Deletes may use the space that is kept for snapshot files, because they leave less to merge.
+  const keptBytes = share * (reserveBytes + (use.owedBytes ?? 0));
+  const forRows = freeBytes + use.freePageBytes - uncheckpointedBytes - keptBytes;
   return Math.min(forRows, freeBytes - (share * reserveBytes) / 2);
 }
 

@@ -43,6 +43,8 @@ import type {
 } from "../requests/transaction.ts";
 import type { Wait, Waiting } from "../requests/wait.ts";
 import type {
+  ChangeLines,
+  ChangesOptions,
   ReplicasWatch,
   ReplicasWatchOptions,
   SnapshotStream,
@@ -159,6 +161,8 @@ export interface KvService {
    * call. The state is complete at the first `caught-up` event, which is the last event.
    */
   streamSnapshot(): Promise<SnapshotStream>;
+  /** Leader only (else `not_leader`). Streams a backup that does not end. Workers refuse it. */
+  streamChanges(options: ChangesOptions): Promise<ChangeLines>;
   /**
    * Leader only (else `not_leader`). Applies the transaction atomically, and resolves at the write
    * quorum. The error's outcome tells whether a failed transaction may have been applied.

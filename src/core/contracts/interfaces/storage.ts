@@ -10,8 +10,10 @@
 
 import { named, wayBack } from "#base/text/terms.ts";
 import type { Entry } from "../../entries/formats/entry.ts";
+import type { Replica } from "../../entries/replica.ts";
 import { emptyRecord, type GroupRecord, type SnapshotFile } from "../protocol/group-record.ts";
 import type { DiskSpace } from "./disk-space.ts";
+import type { CheckpointPlanner } from "./file-checkpoint.ts";
 
 /** One group's changes in one event loop turn. The fields are applied in the order listed. */
 export interface GroupChange {
@@ -70,16 +72,20 @@ export function storedLevelOf(stored: StoredGroup | undefined, levelMax: number)
   );
 }
 
+/** The entry that stands for the removal of a key from a snapshot file. */
+export function removalOf(key: string): Entry {
+  return { key, value: undefined, epoch: 0, sequence: 0 };
+}
+
 export interface StoredGroup {
   readonly group: number;
   readonly record: GroupRecord;
   /** The entries of the group's live state, in no particular order. */
   readonly entries: Iterable<Entry>;
-  /**
-   * The entries of the group's snapshot file, which `entries` override. An entry with epoch 0
-   * removes its key.
-   */
+  /** The entries of the group's snapshot file, which `removed` and then `entries` override. */
   readonly file?: Iterable<Entry> | undefined;
+  /** The keys that were removed since the group has had that file, as entries of `removalOf`. */
+  readonly removed?: Iterable<Entry> | undefined;
 }
 
 export interface Storage {
@@ -111,7 +117,13 @@ export interface Storage {
   close(): void;
 }
 
+/**
+ * While the record of FILES_GROUP names a file of a group, this storage keeps the keys that the
+ * group has `forgotten` since its last adoption.
+ */
 export interface RowStorage extends Storage {
+  /** Lets the storage checkpoint its log into snapshot files. Absent if it has no log. */
+  readonly fileCheckpoints?: FileCheckpoints | undefined;
   /** Whether background work should wait, because its next step would block on a deferred sync. */
   awaitsSync?(): boolean;
   /**
@@ -123,12 +135,29 @@ export interface RowStorage extends Storage {
   sync?(): void;
 }
 
+export interface FileCheckpoints {
+  planWith(planner: CheckpointPlanner): void;
+  /** Whether a span is going into files, or the next one probably will. Rows must wait then. */
+  isActive(): boolean;
+  /**
+   * Cancels a running checkpoint into files, or completes it if it is too late for that. Call it
+   * before any other change of the files. Throws StorageError.
+   */
+  end(): void;
+}
+
 /**
- * The files that hold received snapshots until their entries are written as database rows. See
- * src/core/replication/follower/BULK.md.
+ * The files that hold received snapshots and checkpoints until their entries are written as
+ * database rows. See src/core/replication/follower/BULK.md.
  */
 export interface SnapshotFiles extends Pick<RowStorage, "writeRows" | "awaitsSync"> {
   readonly directory: Directory;
+  readonly checkpoints: Pick<FileCheckpoints, "isActive" | "end"> | undefined;
+  /**
+   * Set by the node, for checkpoints. Returns a group's replica if it has exactly the changes that
+   * were passed to `commit`.
+   */
+  replicaOf: (group: number) => Replica | undefined;
   /** By group, the files that are part of a live state. */
   readonly adopted: ReadonlyMap<number, SnapshotFile>;
   /**
@@ -139,8 +168,8 @@ export interface SnapshotFiles extends Pick<RowStorage, "writeRows" | "awaitsSyn
 }
 
 /**
- * A directory for snapshot files and images (saved copies of the in-memory store). Only `write` and
- * `read` throw, with a StorageError.
+ * A directory for snapshot files and images (saved copies of the in-memory store). Only `write`,
+ * `create` and `read` throw, with a StorageError.
  */
 export interface Directory {
   list(): string[];
@@ -149,6 +178,7 @@ export interface Directory {
    * data and the file's creation are durable when the call returns.
    */
   write(name: string, what: { position: number; parts: Uint8Array[]; synced: boolean }): void;
+  create(name: string): GrowingFile;
   read(name: string, position: number, length: number): Uint8Array;
   remove(name: string): void;
   /**
@@ -157,6 +187,15 @@ export interface Directory {
    */
   spareBytes(): number;
   damaged(name: string): StorageError;
+}
+
+/** A new file whose syncs do not block. */
+export interface GrowingFile {
+  /** Throws StorageError. It does not keep the parts. */
+  append(parts: readonly Uint8Array[]): void;
+  /** Syncs the file and its name, and closes it. Calls `done` in a later turn. */
+  finish(done: (isDurable: boolean) => void): void;
+  close(): void;
 }
 
 /** The outcome of rewriting the whole database file. Undefined if no rewrite was needed. */

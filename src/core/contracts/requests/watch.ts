@@ -1,5 +1,6 @@
 /** The events and options of watches. */
 import type { ReadEntry } from "../../entries/formats/reading.ts";
+import type { Mark } from "../api/changes.ts";
 
 /**
  * An event of a watch. While a watch is catching up (a *gap*), changes may be skipped or merged. A
@@ -48,6 +49,12 @@ export interface WatchOptions {
    * work.
    */
   readonly isUrgent?: boolean;
+  /**
+   * Set for a backup that follows. It may hold more unread events, and gets the chunks of a large
+   * string like members. While it is live, its events have no token, and a large flush is one entry
+   * of FLUSH_KEY that lists the databases, instead of a gap with all the deletes.
+   */
+  readonly follows?: boolean;
 }
 
 export interface Watch<Event = WatchEvent> {
@@ -61,6 +68,22 @@ export interface SnapshotStream {
   readonly watch: Watch;
   /** Registers a listener that is called whenever data that the watch is waiting for arrives. */
   readonly onProgress?: (listener: () => void) => void;
+}
+
+export interface ChangesOptions {
+  /** The last mark that the reader has. Without one, a base comes first. */
+  readonly after: Pick<Mark, "at" | "position"> | undefined;
+  /** Returns the lines of an entry, each with its line break. */
+  linesOf(entry: ReadEntry): string;
+  /** Divides the sizes of all buffers, so that a simulated run can fill them. */
+  readonly shrink?: number;
+}
+
+/** The text that api/changes.ts describes. */
+export interface ChangeLines {
+  /** Resolves with whole lines, or with undefined once the node no longer leads. */
+  next(): Promise<string | undefined>;
+  close(): void;
 }
 
 /** An event that a worker receives when it watches another worker's replicas. */

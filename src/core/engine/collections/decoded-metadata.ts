@@ -5,6 +5,7 @@
 
 import type { CollectionType } from "#base/keyspace/collection-types.ts";
 import {
+  type Extra,
   formatMetadata,
   type Metadata,
   metadataLength,
@@ -20,9 +21,9 @@ export class DecodedMetadata implements Write {
    * The metadata, either decoded or as text. Only one form is kept at a time, because the request's
    * memory accounting covers only one.
    */
-  #content: Metadata | string;
+  #content: Metadata<Extra> | string;
 
-  constructor(key: string, type: CollectionType, metadata: Metadata, expiresAtMs?: number) {
+  constructor(key: string, type: CollectionType, metadata: Metadata<Extra>, expiresAtMs?: number) {
     this.key = key;
     this.type = type;
     this.expiresAtMs = expiresAtMs;
@@ -36,7 +37,7 @@ export class DecodedMetadata implements Write {
   }
 
   /** Like `parseMetadata(item.value)`, but formats nothing. */
-  static of(item: { readonly value: string }): Metadata {
+  static of(item: { readonly value: string }): Metadata<Extra> {
     const content = #content in item ? item.#content : item.value;
     return typeof content === "string" ? parseMetadata(content) : content;
   }

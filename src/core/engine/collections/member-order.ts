@@ -4,15 +4,20 @@
 
 import { GROUP_MARK } from "../../entries/collections/group-records.ts";
 import { chunkSize } from "../../entries/collections/member-chunks.ts";
-import { type CollectionMember, isGroupRecord } from "../../entries/collections/member-entry.ts";
+import {
+  type CollectionMember,
+  isGroupRecord,
+  sortKeyOf,
+} from "../../entries/collections/member-entry.ts";
 import { fromSortable } from "../../entries/collections/sortable.ts";
 import { AFTER_ALL, type CollectionIndex } from "../../entries/store/collection-index.ts";
 import { PendingOrder } from "./pending-order.ts";
 
-/** A member was written, or with `member` undefined, removed from this place in the order. */
+/** The member with this entry key was written, or removed from its place in the order. */
 export interface CollectionMemberChange {
-  readonly sortKey: string;
-  readonly member: CollectionMember | undefined;
+  readonly key: string;
+  readonly member: CollectionMember;
+  readonly isRemoved: boolean;
 }
 
 export class MemberOrder extends PendingOrder<CollectionMember> {
@@ -90,9 +95,10 @@ export class MemberOrder extends PendingOrder<CollectionMember> {
     return this.#index.mismatchAt(this.#start + found, value);
   }
 
-  apply({ sortKey, member }: CollectionMemberChange): void {
+  apply({ key, member, isRemoved }: CollectionMemberChange): void {
     const { size } = this;
-    this.change(sortKey, member);
+    const sortKey = sortKeyOf(key, member);
+    this.change(sortKey, isRemoved ? undefined : member);
     const surplus = (this.size - size) * Math.max(0, chunkSize(sortKey) - 1);
     if (surplus === 0) return;
     this.#pendingSurplus += surplus;

@@ -35,6 +35,7 @@ export const COUNTER_HANDLERS: Handlers<CounterOperation> = {
     codec: fields({ do: constant("add"), key: KEY, by: SAFE_INTEGER, ttlMs: TTL }),
   },
   increment: {
+    brief: true,
     run({ key, by }, view) {
       const item = view.get(key);
       const total = sum(item, by, view);

@@ -17,6 +17,8 @@ import type { View } from "../view.ts";
 export interface Handler<Own extends Operation> {
   /** Set if the operation never changes anything. */
   readonly readOnly?: true;
+  /** Set if the operation is quick and has a small result, unless it meets a large value. */
+  readonly brief?: true;
   /** Whether the outcome is independent of the key's current entry. By default it is not. */
   isBlind?(operation: Own): boolean;
   /** Runs at the leader. Throws a refusal to abort the whole transaction. */

@@ -15,6 +15,7 @@ import { type Handlers, KEY, TTL, ttlCodec } from "./handler.ts";
 
 export const KEY_HANDLERS: Handlers<KeyOperation> = {
   delete: {
+    brief: true,
     run({ key }, view) {
       const stored = view.header(key);
       const result = absent(key);
@@ -43,6 +44,7 @@ export const KEY_HANDLERS: Handlers<KeyOperation> = {
     codec: fields({ do: constant("watch"), key: KEY }),
   },
   renew: {
+    brief: true,
     run({ key, ttlMs }, view) {
       const item = view.live(view.header(key));
       if (item === undefined) {
@@ -60,6 +62,7 @@ export const KEY_HANDLERS: Handlers<KeyOperation> = {
     },
   },
   test: {
+    brief: true,
     readOnly: true,
     skips: ({ guards }, result) => (result.failed ? guards : 0),
     run(test, view) {

@@ -28,6 +28,7 @@ export const STRING_HANDLERS: Handlers<StringOperation> = {
     },
   },
   put: {
+    brief: true,
     isBlind: ({ keepsTtl }) => !keepsTtl,
     run(put, view) {
       const { key, ttlMs, keepsTtl } = put;

@@ -21,7 +21,7 @@ import {
   type MemberHeader,
   prefixOf,
 } from "../../entries/collections/member-entry.ts";
-import type { Ends, Metadata } from "../../entries/collections/metadata.ts";
+import type { Ends, Extra, Metadata } from "../../entries/collections/metadata.ts";
 import { PackedMembers } from "../../entries/collections/packed-members.ts";
 import { AFTER_ALL } from "../../entries/store/collection-index.ts";
 import type { View } from "../view.ts";
@@ -68,7 +68,7 @@ export class ChunkedMembers {
   #recent: Located | undefined;
 
   /** Metadata without `ends` is from an earlier release, and has only single members. */
-  constructor(view: View, { id, size, bytes, ends }: Metadata, hasGroups: boolean) {
+  constructor(view: View, { id, size, bytes, ends }: Metadata<Extra>, hasGroups: boolean) {
     this.size = size;
     this.#view = view;
     this.#id = id;
@@ -214,10 +214,7 @@ export class ChunkedMembers {
       if (size - this.size + end > count) break;
       if (part.chunk === undefined) this.#entries.delete(part.name);
       else {
-        const bytes = part.chunk
-          .all()
-          .reduce((sum, it) => sum + it.name.length + it.value.length, 0);
-        this.#entries.bytes = Math.max(0, this.#entries.bytes - bytes);
+        this.#entries.bytes = Math.max(0, this.#entries.bytes - part.chunk.countBytes());
         work.removedPacked();
         this.#replace(part, []);
       }

@@ -25,6 +25,7 @@ import {
   valueLengthOf,
 } from "../../entries/collections/member-entry.ts";
 import {
+  type Extra,
   fromDigits,
   type Metadata,
   TTL_MARK,
@@ -81,7 +82,7 @@ export class Collection {
    * replaced.
    */
   #members: Form = ABSENT;
-  #extra = "";
+  #extra: Extra = "";
   /** No packed field expires before this time. Undefined if none has a TTL. */
   #earliestMs: number | undefined;
   #exists = false;
@@ -104,7 +105,7 @@ export class Collection {
     this.#id = id;
     this.#exists = true;
     this.#members = isPacked
-      ? new PackedMembers(extra, size, bytes, this.#traits.order)
+      ? new PackedMembers(extra as string, size, bytes, this.#traits.order)
       : this.#largeForm(metadata);
     if (!isPacked) this.#extra = extra;
     else if (earliestMs !== undefined) this.#extra = TTL_MARK;
@@ -148,20 +149,16 @@ export class Collection {
     return this.#members instanceof ChunkedMembers ? this.#members : undefined;
   }
 
-  /**
-   * The type's own data in the metadata, such as a stream's last ID. Setting it creates an absent
-   * stream.
-   */
-  get extra(): string {
+  /** The type's own data in the metadata, such as a stream's last ID. The next write stores it. */
+  protected get extra(): Extra {
     return this.#extra;
   }
 
-  set extra(extra: string) {
+  protected set extra(extra: Extra) {
     this.#extra = extra;
-    this.#save();
   }
 
-  /** Writes the key, whether or not a member has changed. */
+  /** Writes the key, whether or not a member has changed. That creates an absent stream. */
   touch(): void {
     this.#save();
   }
@@ -204,14 +201,13 @@ export class Collection {
   }
 
   /**
-   * Like `set`, for a member of a list or stream that sorts before or after all others. The same
-   * write of the metadata can change `extra`.
+   * Like `set`, for a member of a list or stream that sorts before or after all others. The caller
+   * must `touch` the key after its last member.
    */
-  protected addAt(end: End, { name, value }: CollectionMember, extra = this.#extra): void {
-    this.#extra = extra;
+  protected addAt(end: End, name: string, value: string): void {
     if (this.#id === "") this.#create();
     if (!this.#members.add(end, name, value)) this.#unpack().add(end, name, value);
-    this.#changed(name, value);
+    this.#count(name, value);
   }
 
   /**
@@ -226,23 +222,20 @@ export class Collection {
 
   /** Sets a hash's names and values, which alternate from `start` on. Returns how many are new. */
   setPairs(pairs: readonly string[], start: number): number {
-    let at = start;
-    if (this.#id === "") {
-      // Fast path for a new hash: append fields until a name repeats or the packed form is full.
-      this.#create();
-      const { packed } = this;
-      for (const names: string[] = []; packed && at < pairs.length; at += 2) {
-        const name = pairs[at] as string;
-        const value = pairs[at + 1] as string;
-        if (names.includes(name) || !packed.add("last", name, value)) break;
-        this.view.types.countPacked(this.#id, name, value);
-        names.push(name);
+    if (this.#id === "") this.#create();
+    let added = 0;
+    for (let at = start; at < pairs.length;) {
+      const packed = this.#extra === "" ? this.packed : undefined;
+      const { size } = this;
+      const end = packed?.setInOrder(pairs, at) ?? at;
+      if (end === at) {
+        if (this.set(pairs[at] as string, pairs[at + 1] as string)) added += 1;
+        at += 2;
+        continue;
       }
-      if (at > start) this.#save();
-    }
-    let added = (at - start) / 2;
-    for (; at < pairs.length; at += 2) {
-      if (this.set(pairs[at] as string, pairs[at + 1] as string)) added += 1;
+      added += this.size - size;
+      for (; at < end; at += 2) this.#count(pairs[at] as string, pairs[at + 1] as string);
+      this.#save();
     }
     return added;
   }
@@ -435,7 +428,7 @@ export class Collection {
     return large;
   }
 
-  #largeForm(metadata: Metadata): SeparateMembers | ChunkedMembers {
+  #largeForm(metadata: Metadata<Extra>): SeparateMembers | ChunkedMembers {
     const { isChunked, isStream } = this.#traits;
     const { id, size, bytes } = metadata;
     return isChunked
@@ -444,11 +437,14 @@ export class Collection {
   }
 
   #changed(name: string, value: string | undefined): void {
-    if (this.isPacked) {
-      this.view.types.countPacked(this.#id, name, value);
-      if (this.size > COVERED_BY_KEY_MAX) this.view.work.changedPacked(this.#id, name);
-    }
+    this.#count(name, value);
     this.#save();
+  }
+
+  #count(name: string, value: string | undefined): void {
+    if (!this.isPacked) return;
+    this.view.types.countPacked(this.#id, name, value);
+    if (this.size > COVERED_BY_KEY_MAX) this.view.work.changedPacked(this.#id, name);
   }
 
   #save(): void {

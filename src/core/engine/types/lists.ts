@@ -20,8 +20,9 @@ export class List extends Collection {
     let position = edge === undefined ? 0 : Math.round(fromSortable(edge.name));
     for (const element of elements) {
       position += step;
-      this.addAt(end, { name: toSortable(position), value: element });
+      this.addAt(end, toSortable(position), element);
     }
+    if (elements.length > 0) this.touch();
   }
 
   pop(end: End): string | undefined {

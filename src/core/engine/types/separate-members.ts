@@ -12,7 +12,6 @@ import {
   memberKey,
   memberOf,
   prefixOf,
-  sortKeyOf,
   storedValue,
   valueLengthOf,
 } from "../../entries/collections/member-entry.ts";
@@ -99,10 +98,10 @@ export class SeparateMembers {
     const found = this.#found?.name === name ? this.#found : undefined;
     const key = found?.key ?? memberKey(this.#prefix, name);
     const old = found ? found.member : this.header(name, key);
-    if (old !== undefined && isScored(key)) this.#record(key, old, undefined);
+    if (old !== undefined && isScored(key)) this.#record(key, old, true);
     const member = expiring({ name, value }, expiresAtMs);
     this.#view.types.putMember(key, storedValue(this.#prefix, member), expiresAtMs);
-    this.#record(key, member, member);
+    this.#record(key, member, false);
     if (old === undefined && isGroupRecord(key)) this.bytes += MEMBER_BYTES;
     else if (old === undefined) this.size += 1;
     this.bytes += value.length + (old === undefined ? name.length : -valueLengthOf(old));
@@ -114,7 +113,7 @@ export class SeparateMembers {
     const prefix = this.#prefix;
     const key = memberKey(prefix, member.name);
     this.#view.types.addMember(prefix, key, storedValue(prefix, member));
-    this.#record(key, member, member);
+    this.#record(key, member, false);
     this.size += 1;
     this.bytes += member.name.length + member.value.length;
   }
@@ -128,7 +127,7 @@ export class SeparateMembers {
     const old = known ?? this.header(name, key);
     if (old === undefined) return false;
     this.#view.types.putMember(key, undefined);
-    this.#record(key, old, undefined);
+    this.#record(key, old, true);
     if (isGroupRecord(key)) this.bytes -= MEMBER_BYTES;
     else this.size = this.size > 1 ? this.size - 1 : this.order.size;
     this.bytes = Math.max(0, this.bytes - name.length - valueLengthOf(old));
@@ -162,9 +161,9 @@ export class SeparateMembers {
     return passed;
   }
 
-  #record(key: string, place: CollectionMember, member: CollectionMember | undefined): void {
+  #record(key: string, member: CollectionMember, isRemoved: boolean): void {
     this.#found = undefined;
     const prefix = isGroupRecord(key) ? this.#prefix + GROUP_MARK : this.#prefix;
-    this.#view.types.pending.record(prefix, { sortKey: sortKeyOf(key, place), member });
+    this.#view.types.pending.record(prefix, { key, member, isRemoved });
   }
 }

@@ -5,7 +5,6 @@ import { GROUP_MARK } from "../../entries/collections/group-records.ts";
 import { type CollectionMember, prefixOf } from "../../entries/collections/member-entry.ts";
 import {
   compareIds,
-  formatHistory,
   idOfName,
   joinFields,
   nameOfId,
@@ -27,15 +26,17 @@ export type Retention = { readonly maxLength: number } | { readonly minId: Strea
 const DROPPED_MAX = 10_000;
 
 export class Stream extends Collection {
-  #history: StreamHistory | undefined;
+  #parsed: StreamHistory | undefined;
 
   constructor(view: View, key: string, type: CollectionType = "stream") {
     super(view, key, type);
   }
 
   get history(): StreamHistory {
-    this.#history ??= parseHistory(this.extra, this.size);
-    return this.#history;
+    const { extra } = this;
+    if (typeof extra !== "string") return extra;
+    this.#parsed ??= parseHistory(extra, this.size);
+    return this.#parsed;
   }
 
   get lastId(): StreamId {
@@ -44,8 +45,8 @@ export class Stream extends Collection {
 
   /** Changes the stream's last ID or counters, and creates the stream if it is absent. */
   update(change: Partial<StreamHistory>): void {
-    this.#history = { ...this.history, ...change };
-    this.extra = formatHistory(this.#history);
+    this.extra = { ...this.history, ...change };
+    this.touch();
   }
 
   get firstId(): StreamId | undefined {
@@ -68,9 +69,9 @@ export class Stream extends Collection {
   /** The entry's ID must be greater than the last one. */
   append({ id, fields }: StreamEntry): void {
     const { entriesAdded, maxDeletedId } = this.history;
-    this.#history = { lastId: id, entriesAdded: entriesAdded + 1, maxDeletedId };
-    const member = { name: nameOfId(id), value: joinFields(fields) };
-    this.addAt("last", member, formatHistory(this.#history));
+    this.extra = { lastId: id, entriesAdded: entriesAdded + 1, maxDeletedId };
+    this.addAt("last", nameOfId(id), joinFields(fields));
+    this.touch();
   }
 
   /** Returns true if the entry existed. */

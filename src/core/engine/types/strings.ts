@@ -149,7 +149,8 @@ export class StringValue {
 export function putAgain(view: View, item: Item, as: Omit<Write, keyof Value>): Item {
   const { value, type } = inChunks(view, item) ?? wholeOf(view, item);
   if (as.key !== item.key) return view.put(as.key, { value, type }, as.expiresAtMs);
-  const renewed = { ...as, value, type };
+  const { key, expiresAtMs, clientVersion } = as;
+  const renewed = { key, value, type, expiresAtMs, clientVersion };
   view.types.putMetadata(renewed);
   view.work.stored();
   return renewed;

@@ -9,6 +9,7 @@ import {
   type CollectionType,
   DESCRIPTORS,
 } from "#base/keyspace/collection-types.ts";
+import { formatHistory, type StreamHistory } from "./stream-entry.ts";
 
 const SEQUENCE_DIGITS = 8;
 const INDEX_DIGITS = 3;
@@ -51,13 +52,16 @@ export interface Ends {
   readonly lastName?: string | undefined;
 }
 
-export interface Metadata {
+/** A stream's history stays decoded from one command to the next, until its batch is proposed. */
+export type Extra = string | StreamHistory;
+
+export interface Metadata<Kept extends Extra = string> {
   readonly id: string;
   readonly size: number;
   /** The total size of the members' names and values. */
   readonly bytes: number;
   /** The packed members, or whatever else the type keeps, such as a stream's last ID. */
-  readonly extra: string;
+  readonly extra: Kept;
   readonly isPacked?: boolean;
   readonly ends?: Ends | undefined;
   /** When the first field of a packed hash expires, if any has a TTL. */
@@ -101,8 +105,13 @@ export function hasStableSlots(text: string, idAt = 0): boolean {
   return ((text.charCodeAt(idAt + 1) - FIRST_DIGIT) & STABLE_BIT) !== 0;
 }
 
-export function formatMetadata(metadata: Metadata): string {
-  const { id, size, bytes, extra, isPacked, ends, earliestMs } = metadata;
+function textOf(extra: Extra): string {
+  return typeof extra === "string" ? extra : formatHistory(extra);
+}
+
+export function formatMetadata(metadata: Metadata<Extra>): string {
+  const { id, size, bytes, isPacked, ends, earliestMs } = metadata;
+  const extra = textOf(metadata.extra);
   if (earliestMs !== undefined) {
     return `${id}+${TTL_MARK}${toDigits(earliestMs, TIME_DIGITS)}${size},${bytes},${extra}`;
   }
@@ -113,9 +122,9 @@ export function formatMetadata(metadata: Metadata): string {
 }
 
 /** The length of what `formatMetadata` returns. */
-export function metadataLength(metadata: Metadata): number {
+export function metadataLength(metadata: Metadata<Extra>): number {
   const { size, bytes, extra, isPacked, ends, earliestMs } = metadata;
-  const common = ID_LENGTH + widthOf(size) + widthOf(bytes) + extra.length;
+  const common = ID_LENGTH + widthOf(size) + widthOf(bytes) + textOf(extra).length;
   if (earliestMs !== undefined) return common + 1 + TTL_MARK.length + TIME_DIGITS;
   if (ends === undefined) return common + (isPacked ? 1 : 0);
   const { entries, head, headSize, tail, tailSize } = ends;

@@ -94,7 +94,9 @@ export class PackedMembers {
     const { text } = this;
     // Many commands read a member and then change it.
     if (this.#rank >= 0 && this.#start < text.length && this.#isNamed(name)) return true;
-    if (this.size <= WALKED_MAX) {
+    // Programs tend to name a hash's fields in the order in which they have added them.
+    if (this.#next() && this.#isNamed(name)) return true;
+    if (this.size <= WALKED_MAX || text === "") {
       for (this.#rewind(); this.#next();) if (this.#isNamed(name)) return true;
       return false;
     }
@@ -133,6 +135,34 @@ export class PackedMembers {
     }
     this.#splice(textOf(name, value, expiresAtMs));
     return oldBytes === undefined;
+  }
+
+  /**
+   * Like `set` for the names and values that alternate from `start` on, in a hash without TTLs. It
+   * copies the text only once, and so stops at a name that it has passed, or at a pair that does
+   * not fit. Returns the position of that pair.
+   */
+  setInOrder(pairs: readonly string[], start: number): number {
+    const { text } = this;
+    const added: string[] = [];
+    let changed = "";
+    let copied = 0;
+    let at = start;
+    for (; at < pairs.length; at += 2) {
+      const name = pairs[at] as string;
+      const value = pairs[at + 1] as string;
+      const oldBytes = this.#find(name) ? this.#end - this.#valueStart : undefined;
+      const isPassed = oldBytes === undefined ? added.includes(name) : this.#start < copied;
+      if (isPassed || !this.#grow(name, value, oldBytes)) break;
+      if (oldBytes === undefined) {
+        added.push(name);
+        changed += text.slice(copied) + textOf(name, value, undefined);
+      } else changed += text.slice(copied, this.#nameEnd) + lengthOf(value) + value;
+      copied = this.#end;
+    }
+    this.text = changed + text.slice(copied);
+    this.#rewind();
+    return at;
   }
 
   /** Like `set`, for a new member that belongs at this end. */
@@ -223,6 +253,15 @@ export class PackedMembers {
    */
   lacks(value: string): boolean {
     return !this.text.includes(lengthOf(value) + value);
+  }
+
+  /** Computes `bytes`, which a chunk does not keep. */
+  countBytes(): number {
+    let bytes = 0;
+    for (this.#rewind(); this.#next();) {
+      bytes += this.#nameEnd - this.#nameStart + this.#end - this.#valueStart;
+    }
+    return bytes;
   }
 
   all(): CollectionMember[] {

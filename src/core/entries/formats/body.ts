@@ -132,6 +132,11 @@ export function hasMetadataAt(bytes: TextBytes, start: number): boolean {
   return (bytes[start] as number) > BYTES_TYPE;
 }
 
+/** Whether the body is neither a tombstone nor metadata. */
+export function isWholeValueAt(bytes: TextBytes, start: number): boolean {
+  return bytes[start] !== TOMBSTONE_TYPE && !hasMetadataAt(bytes, start);
+}
+
 export function valueStartAt(bytes: TextBytes, start: number): number {
   const flags = bytes[start + 1] as number;
   const expiry = flags & HAS_EXPIRY ? EXPIRY_BYTES : 0;

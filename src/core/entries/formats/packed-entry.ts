@@ -15,13 +15,14 @@ import {
   clientVersionAt,
   entryOfBody,
   expiryAt,
+  isWholeValueAt,
   storedValueIn,
   TOMBSTONE_TYPE,
   typeAt,
   writeBody,
 } from "./body.ts";
 import { type Entry, ReceivedEntry, toEntry, type Write } from "./entry.ts";
-import type { ValueType } from "./value.ts";
+import { hasMetadata, type ValueType } from "./value.ts";
 import type { Version } from "./version.ts";
 
 /** Where an entry's key (well-formed UTF-8) and its validated body are in a buffer. */
@@ -84,6 +85,13 @@ export function isTombstone(entry: Entry): boolean {
   return entry instanceof PackedEntry
     ? entry.bytes[entry.bodyStart] === TOMBSTONE_TYPE
     : writeOf(entry).value === undefined;
+}
+
+/** Whether the entry is neither a delete nor metadata. A packed entry is not decoded for this. */
+export function isWholeValue(entry: Entry): boolean {
+  return entry instanceof PackedEntry
+    ? isWholeValueAt(entry.bytes, entry.bodyStart)
+    : writeOf(entry).value !== undefined && !hasMetadata(entry.type);
 }
 
 /** The approximate size of the key and value in bytes, without decoding them. */

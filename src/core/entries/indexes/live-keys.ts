@@ -124,16 +124,27 @@ export class LiveKeys {
   add(number: number, database: number | undefined, expiresAtMs: number | undefined): void {
     if (database === undefined) this.#countInternal(number, 1);
     else this.#countKey(database, number, expiresAtMs, 1);
-    const { records } = this.#store;
-    const earliestMs = records.hasMetadata(number) ? records.earliestMs(number) : undefined;
-    if (earliestMs !== undefined) this.fieldExpiries.add(number, earliestMs);
+    this.#indexFields(number);
     if (expiresAtMs === undefined) return;
     if (database !== undefined) {
       this.#expiries[database] ??= new ExpiryIndex(this.#positions);
       this.#expiries[database].add(number, expiresAtMs);
       this.#expiringKeys += 1;
-    } else if (records.memberKind(number) === 0) this.internalExpiries.add(number, expiresAtMs);
+    } else if (this.#store.records.memberKind(number) === 0)
+      this.internalExpiries.add(number, expiresAtMs);
     else this.fieldExpiries.add(number, expiresAtMs);
+  }
+
+  /** Does what `remove` and `add` would, for a key that was written with the same expiry time. */
+  reindexFields(number: number): void {
+    if (this.fieldExpiries.size > 0) this.fieldExpiries.remove(number);
+    this.#indexFields(number);
+  }
+
+  #indexFields(number: number): void {
+    const { records } = this.#store;
+    const earliestMs = records.hasMetadata(number) ? records.earliestMs(number) : undefined;
+    if (earliestMs !== undefined) this.fieldExpiries.add(number, earliestMs);
   }
 
   /** Undoes `add`. Call it while the record is still in the store. */

@@ -29,7 +29,9 @@ export class VersionOrder {
   #build: Generator<undefined> | undefined;
   #indexedTo = Number.POSITIVE_INFINITY;
   /** Record numbers in order of arrival. They may repeat, and their records may be gone. */
-  readonly #latest: number[] = [];
+  #latest: number[] = [];
+  /** No record in `#latest` has a higher sequence number. */
+  #highest = 0;
 
   constructor(store: EntryStore) {
     this.#store = store;
@@ -70,6 +72,7 @@ export class VersionOrder {
   add(sequence: number, number: number): void {
     this.#size += 1;
     this.demand.added();
+    this.#highest = Math.max(this.#highest, sequence);
     if (sequence > this.#indexedTo) this.#latest.push(number);
     else if (sequence > this.#floor) this.#index.add(sequence, number);
     else if (this.#floor === 0 || this.isBuilding) this.#addOld(sequence, number);
@@ -97,18 +100,22 @@ export class VersionOrder {
     return this.#indexAbove(sequence).countAbove(sequence);
   }
 
-  /** Empties the index, unless it is in demand. No record may be above `newest`. */
-  dropIfIdle(newest: number): void {
+  /** Leaves out the records up to this sequence number, unless the index is in demand. */
+  dropIfIdle(upTo: number): void {
     if (!this.demand.isIdle || this.isBuilding) {
       this.settle();
       return;
     }
+    if (upTo <= this.#floor) return;
+    const isKept = (number: number) => this.#sequenceOf(number) > upTo;
+    this.#latest = upTo < this.#highest ? this.#latest.filter(isKept) : [];
     if (this.#index.size > 0) {
+      for (const number of this.#index.above(upTo)) this.#latest.push(number);
+      this.#highest = Math.max(this.#highest, this.#index.newest);
       this.#index = new VersionIndex();
       this.#rebuilt = new NumberSet();
     }
-    this.#latest.length = 0;
-    this.#floor = this.#indexedTo = newest;
+    this.#floor = this.#indexedTo = upTo;
   }
 
   /** Indexes the latest records, and from now on each new one. */

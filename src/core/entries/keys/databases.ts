@@ -17,6 +17,8 @@ const PREFIXES = Array.from({ length: DATABASES }, (_, database) =>
   database === 0 ? "" : `${DATABASE_PREFIX}${database.toString(16)}`,
 );
 
+const DIGITS = PREFIXES.map((prefix) => prefix.charCodeAt(DATABASE_PREFIX.length));
+
 /**
  * How much longer a stored key may be than the client's name for it, in bytes and in UTF-16 units.
  */
@@ -31,7 +33,12 @@ export function storedKey(database: number, key: string): string {
 
 export function databaseOf(stored: string): number {
   if (stored.charCodeAt(0) !== 0 || !stored.startsWith(DATABASE_PREFIX)) return 0;
-  return Math.max(0, PREFIXES.indexOf(stored.slice(0, DATABASE_PREFIX_LENGTH)));
+  return databaseOfDigit(stored.charCodeAt(DATABASE_PREFIX.length));
+}
+
+/** The database that this character after DATABASE_PREFIX stands for, or 0 if there is none. */
+export function databaseOfDigit(code: number): number {
+  return Math.max(0, DIGITS.indexOf(code));
 }
 
 /** The name that clients know a stored key by. */

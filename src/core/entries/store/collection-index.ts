@@ -327,7 +327,7 @@ export class CollectionIndex {
    */
   deferredIndex(): BulkIndex {
     const records = this.#records;
-    if (this.#store.loadOrder === "version") this.#members = this.#members.emptied();
+    if (this.#defersAll) this.#members = this.#members.emptied();
     const members = this.#members.ordered();
     return {
       includes: (number) =>
@@ -348,8 +348,12 @@ export class CollectionIndex {
   }
 
   #defers(kind: number): boolean {
+    return this.#store.loadOrder === "key" ? kind === SCORED_KIND : this.#defersAll && kind !== 0;
+  }
+
+  get #defersAll(): boolean {
     const { loadOrder } = this.#store;
-    return loadOrder === "key" ? kind === SCORED_KIND : loadOrder === "version" && kind !== 0;
+    return loadOrder === "version" || loadOrder === "none";
   }
 
   #ownersAt(id: string): RankedIndex {

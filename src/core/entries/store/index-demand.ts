@@ -21,6 +21,17 @@ export class IndexDemand {
     this.#wasUsed = true;
   }
 
+  /** Runs a read that is no reason to go on updating the index. */
+  ignore<T>(read: () => T): T {
+    const [unread, wasUsed] = [this.#unread, this.#wasUsed];
+    try {
+      return read();
+    } finally {
+      this.#unread = unread;
+      this.#wasUsed = wasUsed;
+    }
+  }
+
   /**
    * Keeps the index until it goes unused from one `review` to the next. Otherwise a client that
    * reads it every few seconds would wait for a build each time.

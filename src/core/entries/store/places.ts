@@ -82,7 +82,7 @@ export class Places {
   }
 
   setHash(number: number, hash: number): void {
-    this.#chunkOf(number)[wordOf(number) + HASH] = hash;
+    this.#set(number, HASH, hash);
   }
 
   take(hash: number): number {
@@ -99,9 +99,8 @@ export class Places {
   }
 
   release(number: number): void {
-    const chunk = this.#chunkOf(number);
-    chunk[wordOf(number) + SEGMENT] = NOWHERE;
-    chunk[wordOf(number) + NEXT] = this.#free;
+    this.#set(number, SEGMENT, NOWHERE);
+    this.#set(number, NEXT, this.#free);
     this.#setPrevious(this.#free, number);
     this.#free = number;
   }
@@ -126,18 +125,14 @@ export class Places {
    */
   renumber(from: number, to: number): void {
     this.#unlink(to);
-    const source = this.#chunkOf(from);
-    const target = this.#chunkOf(to);
-    for (let word = 0; word < WORDS; word++) {
-      target[wordOf(to) + word] = source[wordOf(from) + word] as number;
-    }
+    for (let word = 0; word < WORDS; word++) this.#set(to, word, this.#get(from, word));
     this.release(from);
   }
 
   /** Gives up the highest number, which must be free. */
   dropHighest(): void {
     this.#unlink(this.#highest);
-    if (wordOf(this.#highest) === 0) {
+    if (this.#highest % CHUNK === 0) {
       this.#chunks.pop();
     }
     this.#highest -= 1;
@@ -148,41 +143,36 @@ export class Places {
   }
 
   hash(number: number): number {
-    return this.#chunkOf(number)[wordOf(number) + HASH] as number;
+    return this.#get(number, HASH);
   }
 
   /** The next number in the same bucket. */
   next(number: number): number {
-    return this.#chunkOf(number)[wordOf(number) + NEXT] as number;
+    return this.#get(number, NEXT);
   }
 
   setNext(number: number, next: number): void {
-    this.#chunkOf(number)[wordOf(number) + NEXT] = next;
+    this.#set(number, NEXT, next);
   }
 
   segment(number: number): number {
-    return (this.#chunkOf(number)[wordOf(number) + SEGMENT] as number) >> HIGH_KEY_BITS;
+    return this.#get(number, SEGMENT) >> HIGH_KEY_BITS;
   }
 
   /** The offset in bytes from the start of the segment. */
   offset(number: number): number {
-    const place = this.#chunkOf(number)[wordOf(number) + PLACE] as number;
-    return (place >>> KEY_BITS) << ALIGNMENT_BITS;
+    return (this.#get(number, PLACE) >>> KEY_BITS) << ALIGNMENT_BITS;
   }
 
   keyLength(number: number): number {
-    const chunk = this.#chunkOf(number);
-    const word = wordOf(number);
-    const high = (chunk[word + SEGMENT] as number) & HIGH_KEY_MASK;
-    return (high << KEY_BITS) | ((chunk[word + PLACE] as number) & KEY_MASK);
+    const high = this.#get(number, SEGMENT) & HIGH_KEY_MASK;
+    return (high << KEY_BITS) | (this.#get(number, PLACE) & KEY_MASK);
   }
 
   put(number: number, place: Place): void {
     const { segment, offset, keyLength } = place;
-    const chunk = this.#chunkOf(number);
-    const word = wordOf(number);
-    chunk[word + SEGMENT] = (segment << HIGH_KEY_BITS) | (keyLength >> KEY_BITS);
-    chunk[word + PLACE] = ((offset >> ALIGNMENT_BITS) << KEY_BITS) | (keyLength & KEY_MASK);
+    this.#set(number, SEGMENT, (segment << HIGH_KEY_BITS) | (keyLength >> KEY_BITS));
+    this.#set(number, PLACE, ((offset >> ALIGNMENT_BITS) << KEY_BITS) | (keyLength & KEY_MASK));
   }
 
   #unlink(number: number): void {
@@ -191,7 +181,7 @@ export class Places {
       this.#free = next;
       return;
     }
-    const previous = this.#chunkOf(number)[wordOf(number) + PREVIOUS] as number;
+    const previous = this.#get(number, PREVIOUS);
     this.setNext(previous, next);
     this.#setPrevious(next, previous);
   }
@@ -201,26 +191,27 @@ export class Places {
    * writing them is harmless.
    */
   #setPrevious(number: number, previous: number): void {
-    this.#chunkOf(number)[wordOf(number) + PREVIOUS] = previous;
+    this.#set(number, PREVIOUS, previous);
   }
 
-  #chunkOf(number: number): Int32Array {
-    return this.#chunks[number >>> CHUNK_BITS] as Int32Array;
+  #get(number: number, word: number): number {
+    const chunk = this.#chunks[number >>> CHUNK_BITS] as Int32Array;
+    return chunk[(number & (CHUNK - 1)) * WORDS + word] as number;
+  }
+
+  #set(number: number, word: number, value: number): void {
+    const chunk = this.#chunks[number >>> CHUNK_BITS] as Int32Array;
+    chunk[(number & (CHUNK - 1)) * WORDS + word] = value;
   }
 
   #makeRoom(number: number): void {
     const chunk = this.#chunks[number >>> CHUNK_BITS];
     if (chunk === undefined) {
       this.#chunks.push(new Int32Array(CHUNK * WORDS));
-    } else if (wordOf(number) >= chunk.length) {
+    } else if ((number % CHUNK) * WORDS >= chunk.length) {
       const larger = new Int32Array(chunk.length * 2);
       larger.set(chunk);
       this.#chunks[number >>> CHUNK_BITS] = larger;
     }
   }
-}
-
-/** The index of a number's first word in its chunk. */
-function wordOf(number: number): number {
-  return (number & (CHUNK - 1)) * WORDS;
 }

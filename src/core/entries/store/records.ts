@@ -14,6 +14,7 @@
  */
 
 import { readKey, unitsOfKey } from "#base/encoding/packed-keys.ts";
+import { createTextBytes } from "#base/encoding/utf8.ts";
 import { chunkSizeIn } from "../collections/member-chunks.ts";
 import { isMemberKind, KIND_AT, PREFIX_LENGTH } from "../collections/member-entry.ts";
 import {
@@ -30,6 +31,7 @@ import {
   entryOfBody,
   expiryAt,
   hasMetadataAt,
+  isWholeValueAt,
   storedValueIn,
   TOMBSTONE_TYPE,
   typeAt,
@@ -92,6 +94,10 @@ export class Records {
   /** Whether the key is empty or starts with a zero byte, as all reserved keys do. */
   mayBeInternal(number: number): boolean {
     return this.#locate(number).bytes[this.#offset + HEADER] === 0 || this.#keyLength === 0;
+  }
+
+  isWholeValue(number: number): boolean {
+    return isWholeValueAt(this.#locate(number).bytes, this.#bodyStart);
   }
 
   hasMetadata(number: number): boolean {
@@ -360,21 +366,24 @@ export class Records {
     return true;
   }
 
-  /** Copies the live records of a segment, in the format of entry-block.ts. */
-  toBlock(from: number): Uint8Array {
-    const segment = this.#segments.at(from);
-    const words = segment.words.slice(0, segment.used >> 2);
-    let end = 0;
-    for (let offset = 0; offset < segment.used; offset += sizeAt(segment, offset)) {
-      const start = offset >> 2;
-      const number = segment.words[start] as number;
-      if (!this.#isAt(number, from, offset)) continue;
-      const length = sizeAt(segment, offset) >> 2;
-      if (end < start) words.copyWithin(end, start, start + length);
-      words[end] = this.#places.keyLength(number);
-      end += length;
+  /** The size of a record with its padding, in memory and in a block. */
+  size(number: number): number {
+    return sizeAt(this.#locate(number), this.#offset);
+  }
+
+  /** Copies these records, whose sizes add up to `bytes`, in the format of entry-block.ts. */
+  toBlock(numbers: readonly number[], bytes: number): Uint8Array {
+    const block = createTextBytes(bytes);
+    const words = new Int32Array(block.buffer);
+    let at = 0;
+    for (const number of numbers) {
+      const segment = this.#locate(number);
+      const size = sizeAt(segment, this.#offset);
+      segment.bytes.copy(block, at, this.#offset, this.#offset + size);
+      words[at >> 2] = this.#keyLength;
+      at += size;
     }
-    return new Uint8Array(words.buffer, 0, 4 * end);
+    return block;
   }
 
   #isAt(number: number, segment: number, offset: number): boolean {

@@ -109,11 +109,6 @@ export class Segments {
     }
   }
 
-  /** The numbers of the segments that have live records. */
-  get inUse(): number[] {
-    return this.#all.flatMap((segment, number) => (segment?.live ? number : []));
-  }
-
   at(number: number): Segment {
     return this.#all[number] as Segment;
   }

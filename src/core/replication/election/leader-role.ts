@@ -212,11 +212,8 @@ export class LeaderRole {
     this.#whenDrained((leader) => {
       const { links } = this;
       const successor = links && this.#succession.successor(leader, links)?.slot;
-      const { group } = this.#state.options;
       if (successor !== undefined && INJECTED_BUG !== "successor-unnamed") {
-        for (const peer of links?.peers ?? []) {
-          peer.send({ type: "campaign", group, epoch: leader.epoch, successor });
-        }
+        leader.nameSuccessor(successor);
       }
       this.stepDown();
     });

@@ -36,10 +36,11 @@ export type FlowMessage =
 
 export class GroupFollower {
   readonly core: Follower;
+  /** Set by `follow` and cleared by `unfollow`. */
+  leadership: FollowedLeader | undefined;
   /** The last epoch whose leader has told this node that it has stepped down. */
   resignedEpoch: number | undefined;
   readonly #group: number;
-  #leadership: FollowedLeader | undefined;
   /** The leader's incarnation records, held until this follower is synced. */
   #incarnationRecords: readonly IncarnationRecord[] = [];
   #leaves = false;
@@ -49,10 +50,6 @@ export class GroupFollower {
   constructor(group: number, contents: ReplicaContents | undefined, budget?: CatchUpBudget) {
     this.#group = group;
     this.core = new Follower(() => new Replica(), contents, budget);
-  }
-
-  get leadership(): FollowedLeader | undefined {
-    return this.#leadership;
   }
 
   /**
@@ -65,7 +62,7 @@ export class GroupFollower {
 
   /** Starts following this leader. For `sharedUpTo`, see Follower.ledBy. */
   follow(leadership: FollowedLeader, sharedUpTo: number): void {
-    this.#leadership = leadership;
+    this.leadership = leadership;
     this.#silent = this.#leaves;
     this.#incarnationRecords = [];
     this.core.ledBy(leadership.epoch, sharedUpTo);
@@ -75,18 +72,18 @@ export class GroupFollower {
    * Stops following because the link closed or the leader was deposed. Received entries are kept.
    */
   unfollow(): void {
-    this.#leadership = undefined;
+    this.leadership = undefined;
     this.core.unfollow();
   }
 
   resigned(link: Link, epoch: number): void {
-    const leadership = this.#leadership;
+    const { leadership } = this;
     if (leadership?.link === link && leadership.epoch === epoch) this.resignedEpoch = epoch;
   }
 
   /** Returns false and ignores the message if it is not from the current leader. */
   message(link: Link, message: FlowMessage): boolean {
-    const leadership = this.#leadership;
+    const { leadership } = this;
     if (leadership?.link !== link || leadership.epoch !== message.epoch) {
       return false;
     }
@@ -134,14 +131,14 @@ export class GroupFollower {
    */
   reportStoring(): void {
     const { storing } = this.core;
-    if (this.#leadership === undefined || storing === undefined) return;
-    const { link, epoch } = this.#leadership;
+    if (this.leadership === undefined || storing === undefined) return;
+    const { link, epoch } = this.leadership;
     link.send({ type: "storing", group: this.#group, epoch, ...storing });
   }
 
   /** Acknowledges what is stored, and asks the leader about keys that may have diverged. */
   sendReplies(storedCommit: number): void {
-    const leadership = this.#leadership;
+    const { leadership } = this;
     if (leadership === undefined || this.#silent) {
       return;
     }

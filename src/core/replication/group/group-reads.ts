@@ -5,6 +5,7 @@ import type { ReadSource } from "../../contracts/interfaces/proposer.ts";
 import type { Rescue } from "../../contracts/interfaces/service.ts";
 import { walkForBackup } from "../../entries/backup-walk.ts";
 import { type BodyBytes, expiryAt } from "../../entries/formats/body.ts";
+import { headerOf } from "../../entries/formats/chunks.ts";
 import { type ReadEntry, readAll, readAt, readEntry } from "../../entries/formats/reading.ts";
 import type { DatabaseStats } from "../../entries/indexes/database-counts.ts";
 import type { KeyRange } from "../../entries/key-walk.ts";
@@ -105,6 +106,11 @@ export class GroupReads {
   /** Yields this replica's keys in order. Deleted and expired ones have no value. */
   walk(range: KeyRange): Iterable<ReadEntry> {
     return readAll(wholeEntries(range, this.#state), this.#hiddenUpToMs);
+  }
+
+  /** Any `count` keys of database 0, as in a `walk` without values, but in no order. */
+  someKeys(count: number): ReadEntry[] {
+    return [...readAll(this.#state.replica.someHeaders(count).map(headerOf), this.#hiddenUpToMs)];
   }
 
   /** The next `count` entries of a range, for adding up their sizes. */

@@ -61,11 +61,13 @@ export class GroupState {
   readonly clock: ClockKeeper;
   /** The controller's latest assignment; undefined without a controller. */
   assigned: GroupAssignment | undefined;
+  /** Set while this node is the leader. Only this class changes the two roles. */
+  leader: GroupLeader | undefined;
+  /** The follower state, which is unused while this node is the leader. */
+  follower: GroupFollower;
   readonly #participant: Participant;
   readonly #budget: CatchUpBudget;
   readonly #keeper: RecordKeeper;
-  #leader: GroupLeader | undefined;
-  #follower: GroupFollower;
   readonly #afterwards: (() => void)[] = [];
   /**
    * How many of the first callbacks in `#afterwards` wait for changes that were already handed to
@@ -92,13 +94,13 @@ export class GroupState {
     this.tombstoneLimits = new TombstoneLimits(options);
     this.#budget = budgetOf(options);
     this.#purge = options.clock.scheduler.pacer.task(options.clock, "adaptive", (step) => {
-      (this.leader ?? this.#follower.core).dropTombstones(step);
+      (this.leader ?? this.follower.core).dropTombstones(step);
       // `takeChanges` wakes this task again at the end of the turn if tombstones are left.
       this.schedule();
       return false;
     });
     this.#staging = options.clock.scheduler.pacer.task(options.clock, "bulk", () => {
-      this.#follower.core.continueSnapshot(STAGING_STEP_SHARE);
+      this.follower.core.continueSnapshot(STAGING_STEP_SHARE);
       this.schedule();
       return false;
     });
@@ -115,7 +117,7 @@ export class GroupState {
     const record = remembers ? { ...known, incarnation } : fresh;
     this.#keeper = new RecordKeeper(record, () => this.clock.toStore());
     const contents = remembers && stored ? contentsOf(stored) : undefined;
-    this.#follower = this.#createFollower(contents);
+    this.follower = this.#createFollower(contents);
     this.#onDisk = new WeakSet(contents || stored === undefined ? [this.replica] : []);
     if (contents) contents.replica.isDirty = false;
     this.clock = new ClockKeeper(this);
@@ -136,49 +138,39 @@ export class GroupState {
     this.assigned = { assignment, writeQuorum: cluster.writeQuorum - 1, groupId };
   }
 
-  /** Set while this node is the leader. */
-  get leader(): GroupLeader | undefined {
-    return this.#leader;
-  }
-
   startLeading(leader: GroupLeader): void {
     const { epoch } = leader;
     const { led, syncedEpoch } = this.record;
-    assertRule(this.#leader === undefined, "a leader steps down before it leads again");
+    assertRule(this.leader === undefined, "a leader steps down before it leads again");
     assertRule(this.storedPromise === epoch, "a new leader has stored its vote, and no later one");
     assertRule(
       led === epoch && syncedEpoch === epoch,
       "a new leader has the state of its own epoch",
     );
-    this.#leader = leader;
+    this.leader = leader;
     this.roster.led(undefined);
   }
 
   /** Turns this leader into a follower that keeps the same data and follows no leader yet. */
   stopLeading(): void {
-    const leader = this.#leader;
+    const { leader } = this;
     if (leader === undefined) return;
     this.stage(leader.takeChange());
     this.resetFollower(leader.contents);
-    this.#leader = undefined;
-  }
-
-  /** The follower state, which is unused while this node is the leader. */
-  get follower(): GroupFollower {
-    return this.#follower;
+    this.leader = undefined;
   }
 
   get contents(): ReplicaContents {
-    return this.leader?.contents ?? this.#follower.core.contents;
+    return this.leader?.contents ?? this.follower.core.contents;
   }
 
   get replica(): Replica {
-    return this.leader?.replica ?? this.#follower.core.replica;
+    return this.leader?.replica ?? this.follower.core.replica;
   }
 
   /** The replica as clients see it. During a catch-up, a follower shows its previous state. */
   get shown(): Shown {
-    return this.leader?.replica ?? this.#follower.core.view.shown;
+    return this.leader?.replica ?? this.follower.core.view.shown;
   }
 
   /** Whether the node is empty: it has never been synced, or has lost its data. */
@@ -244,10 +236,10 @@ export class GroupState {
    * although its entries are not deleted.
    */
   markRolledBack(): void {
-    assertRule(this.#leader === undefined, "a leader that was rolled back steps down");
+    assertRule(this.leader === undefined, "a leader that was rolled back steps down");
     const { epoch: syncedEpoch, replica, watermark, commitWatermark } = this.contents;
     const nothing = { watermark: 0, commitWatermark: 0 };
-    this.stage(this.#follower.core.takeChange());
+    this.stage(this.follower.core.takeChange());
     this.resetFollower({ epoch: 0, replica, ...nothing });
     this.update({
       // The node may have forgotten a vote in any generation up to the current one, so it must
@@ -275,8 +267,8 @@ export class GroupState {
    * found a new group.
    */
   startOver(admittedTo: readonly string[]): void {
-    assertRule(this.#leader === undefined, "a leader keeps its data");
-    this.stage(this.#follower.core.takeChange());
+    assertRule(this.leader === undefined, "a leader keeps its data");
+    this.stage(this.follower.core.takeChange());
     this.stage({ clearIncoming: true, adopt: true });
     this.#becomeEmpty(new Replica());
     if (INJECTED_BUG !== "return-founds") this.update({ ...this.record, admittedTo });
@@ -363,7 +355,7 @@ export class GroupState {
 
   /** The commit watermark that this node would have after a crash. */
   get storedCommit(): number {
-    return this.options.durable ? this.#keeper.storedCommit : this.#follower.core.commitWatermark;
+    return this.options.durable ? this.#keeper.storedCommit : this.follower.core.commitWatermark;
   }
 
   /** The highest voted epoch (`promised`) in the last group record that went to the journal. */
@@ -418,8 +410,8 @@ export class GroupState {
 
   /** Replaces the follower with one that has this state and no leader. */
   resetFollower(contents: ReplicaContents): void {
-    this.#follower.core.retire();
-    this.#follower = this.#createFollower(contents);
+    this.follower.core.retire();
+    this.follower = this.#createFollower(contents);
   }
 
   #createFollower(contents: ReplicaContents | undefined): GroupFollower {
@@ -459,8 +451,8 @@ export class GroupState {
 
   /** Returns the changes to store at the end of a turn. */
   takeChanges(): readonly GroupChange[] {
-    const { core } = this.#follower;
-    const isPaced = core.rebuilding && this.#isAssignedLearner;
+    const { core } = this.follower;
+    const isPaced = this.assigned !== undefined && core.rebuilding && this.#isAssignedLearner;
     const change = this.leader?.takeChange() ?? core.takeChange(isPaced);
     if (this.options.durable) {
       // While a follower syncs, mark its commits as urgent, which postpones the storage's
@@ -469,13 +461,15 @@ export class GroupState {
       const urgent = this.leader === undefined && !core.synced && this.assigned === undefined;
       this.stage(urgent && change ? { ...change, urgent } : change);
     } else release(change?.entries);
-    if (core.busy && isPaced) this.#staging.wake();
-    else if (core.busy) this.schedule();
+    if (this.leader === undefined && core.busy) {
+      if (isPaced) this.#staging.wake();
+      else this.schedule();
+    }
     if ((this.leader ?? core).mayDropTombstones) this.#purge.wake();
     this.#keeper.describe(this.contents);
     this.#journaled = this.#afterwards.length;
     const { promised } = this.#keeper;
-    const epoch = (this.#leader ?? this.#follower.leadership)?.epoch ?? promised;
+    const epoch = (this.leader ?? this.follower.leadership)?.epoch ?? promised;
     assertRule(epoch >= promised, "a node neither leads nor follows in an epoch below its vote");
     const changes = this.#keeper.take(this.options.group, this.options.clock);
     if (changes.some(({ adopt }) => adopt)) this.#onDisk = new WeakSet([this.replica]);
@@ -498,9 +492,13 @@ export class GroupState {
    * not counting a snapshot that is still being staged there.
    */
   get isStored(): boolean {
-    const { replica, options, follower } = this;
-    const isWhole = this.#onDisk.has(replica) && !follower.core.loading;
-    return isWhole && !replica.isDirty && options.journal.isCommitted;
+    return this.isJournaled && this.options.journal.isCommitted;
+  }
+
+  /** Like `isStored`, but it counts the changes that the journal has taken as stored. */
+  get isJournaled(): boolean {
+    const { replica, follower } = this;
+    return this.#onDisk.has(replica) && !follower.core.loading && !replica.isDirty;
   }
 
   /** Runs the callbacks that were waiting for the changes to be stored. */

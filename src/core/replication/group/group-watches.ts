@@ -6,6 +6,7 @@ import type { WatchOptions } from "../../contracts/requests/watch.ts";
 import { generationOf } from "../../entries/formats/epoch.ts";
 import { readChange } from "../../entries/formats/reading.ts";
 import type { Version } from "../../entries/formats/version.ts";
+import { ChangeStream, type ChangeStreamParts } from "../../watching/change-stream.ts";
 import { Feed, type FeedSource } from "../../watching/feed.ts";
 import type { GroupWatch } from "../../watching/group-watch.ts";
 import { historyIdOf } from "../../watching/token.ts";
@@ -62,6 +63,11 @@ export class GroupWatches {
   watch(options: WatchOptions): GroupWatch {
     this.#feed ??= new Feed(this.#feedSource(), this.#state.options.clock.scheduler);
     return this.#feed.watch(options);
+  }
+
+  /** Turns a watch that follows into the stream of an archive. */
+  changesOf(parts: Omit<ChangeStreamParts, "groupId">): ChangeStream {
+    return new ChangeStream({ ...parts, groupId: this.#state.record.identity?.groupId ?? "" });
   }
 
   /** Wakes the waiting reads and watchers. Called when more entries may be held or committed. */

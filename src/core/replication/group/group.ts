@@ -132,6 +132,10 @@ export class Group implements Participant {
     return this.#state.isStored;
   }
 
+  get isJournaled(): boolean {
+    return this.#state.isJournaled;
+  }
+
   afterCommit(call: () => void): void {
     this.#state.afterwards(call);
   }
@@ -290,7 +294,7 @@ export class Group implements Participant {
     this.#checkDiskRoom();
     this.#state.clock.sync();
     this.#countMemory();
-    this.#pruneOrphans(0);
+    pruneOrphans(this.replica, 0);
     this.#indexPolicy.tick();
     this.#memoryReports.send(this.#countedBytes, true);
     this.#cache?.review();
@@ -403,10 +407,13 @@ export class Group implements Participant {
     if (this.clock.hasEnded) {
       return;
     }
-    this.#state.persisted();
-    this.leader?.persisted();
-    this.#checkDiskRoom();
-    this.follower.sendReplies(this.#state.storedCommit);
+    const state = this.#state;
+    state.persisted();
+    state.leader?.persisted();
+    if (state.leader === undefined) {
+      if (state.follower.core.rebuilding) this.#checkDiskRoom();
+      state.follower.sendReplies(state.storedCommit);
+    }
     this.#loader.persisted();
     this.watches.notify();
   }
@@ -429,31 +436,29 @@ export class Group implements Participant {
 
   turnEnded(): void {
     const { leader, follower, options } = this.#state;
-    const { roomBytes } = options.memory;
-    if (leader !== undefined || !this.#upkeepPace.postpones(follower, roomBytes)) this.#keepUp();
+    if (leader !== undefined || !this.#upkeepPace.postpones(follower, options.memory.roomBytes)) {
+      this.#keepUp();
+    }
     this.barriers.turnEnded();
   }
 
   #keepUp(): void {
-    this.#state.replica.emptyBuffer();
+    const { replica, leader } = this.#state;
+    replica.emptyBuffer();
     this.#indexPolicy.turnEnded();
     this.#countMemory();
     // Pruning sorts the newest collection members, which a follower can otherwise avoid (see
     // LazyIndex). So a follower prunes here only if it has many orphans.
-    this.#pruneOrphans(this.leader === undefined ? UNCHECKED_ORPHANS_MAX : 0);
-    this.#memoryReports.send(this.#countedBytes, false);
-    if (!this.clock.hasEnded) this.#cache?.review();
-    this.leader?.turnEnded();
-  }
-
-  #pruneOrphans(ifMoreThan: number): void {
-    const { collections, isLoading } = this.replica;
-    if (collections.orphans.size > ifMoreThan && !isLoading) collections.orphans.prune();
+    pruneOrphans(replica, leader === undefined ? UNCHECKED_ORPHANS_MAX : 0);
+    if (leader === undefined) this.#memoryReports.send(this.#countedBytes, false);
+    if (this.#cache !== undefined && !this.clock.hasEnded) this.#cache.review();
+    leader?.turnEnded(this.#countedBytes);
   }
 
   #countMemory(): void {
-    const { replica, follower, options } = this.#state;
-    const bytes = this.clock.hasEnded ? 0 : replica.bytes + follower.core.stagedBytes;
+    const { replica, leader, follower, options } = this.#state;
+    const stagedBytes = leader === undefined ? follower.core.stagedBytes : 0;
+    const bytes = this.clock.hasEnded ? 0 : replica.bytes + stagedBytes;
     options.memory.add(bytes - this.#countedBytes);
     this.#countedBytes = bytes;
   }
@@ -466,4 +471,9 @@ export class Group implements Participant {
     this.follower.unfollow();
     leadership?.link.close("this node's disk has failed");
   }
+}
+
+function pruneOrphans(replica: Replica, ifMoreThan: number): void {
+  const { orphans } = replica.collections;
+  if (orphans.size > ifMoreThan && !replica.isLoading) orphans.prune();
 }

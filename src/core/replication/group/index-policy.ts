@@ -19,12 +19,15 @@ export class IndexPolicy {
   }
 
   turnEnded(): void {
-    const { leader, replica } = this.#state;
+    const { leader, replica, options } = this.#state;
+    const hasPeers = this.#hasPeers;
     const { newest, removals } = replica;
-    const isSingle = leader?.proposer.isSingle === true;
     // A listing finds the uncommitted entries by version, and a local backup those since its start.
-    const isUnread = isSingle && leader.commitWatermark >= newest && removals.listeners.size === 0;
-    replica.indexes.spare(this.#unorderedMax, isUnread ? newest : undefined);
+    const isUnread = !hasPeers && leader && removals.listeners.size === 0;
+    const versionsUpTo = isUnread ? Math.min(newest, leader.commitWatermark) : undefined;
+    const unorderedMax = hasPeers ? MEMBER_UNORDERED_MAX : Number.POSITIVE_INFINITY;
+    // One listing reads all partitions of a worker, within one deadline.
+    replica.indexes.spare(options.copy === 0 ? unorderedMax : 0, versionsUpTo);
   }
 
   tick(): void {
@@ -38,13 +41,8 @@ export class IndexPolicy {
   }
 
   get #hasPeers(): boolean {
-    const { leader, roster } = this.#state;
-    return leader === undefined ? roster.members.length > 1 : !leader.proposer.isSingle;
-  }
-
-  get #unorderedMax(): number {
-    // One listing reads all partitions of a worker, within one deadline.
-    if (this.#state.options.copy !== 0) return 0;
-    return this.#hasPeers ? MEMBER_UNORDERED_MAX : Number.POSITIVE_INFINITY;
+    const { leader, follower, roster } = this.#state;
+    if (leader !== undefined) return !leader.proposer.isSingle;
+    return follower.leadership !== undefined || roster.members.length > 1;
   }
 }

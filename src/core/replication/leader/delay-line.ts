@@ -40,17 +40,22 @@ export class DelayLine<T> {
     this.#wakeAtMs = Number.POSITIVE_INFINITY;
   }
 
+  /** Delivers all items now. */
+  flush(): void {
+    this.#cancelWake();
+    this.#release(Number.MAX_VALUE);
+  }
+
   #wakeAt(deadlineMs: number): void {
     this.#cancelWake();
     this.#wakeAtMs = deadlineMs;
-    this.#cancelWake = this.#clock.at(deadlineMs, () => this.#release());
+    this.#cancelWake = this.#clock.at(deadlineMs, () => this.#release(this.#clock.nowMs()));
   }
 
-  #release(): void {
+  #release(untilMs: number): void {
     this.#wakeAtMs = Number.POSITIVE_INFINITY;
-    const nowMs = this.#clock.nowMs();
     const due: T[] = [];
-    while (this.#held.earliest <= nowMs) {
+    while (this.#held.earliest <= untilMs) {
       due.push(this.#held.pop() as T);
     }
     if (this.#held.size > 0) {

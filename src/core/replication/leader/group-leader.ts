@@ -58,7 +58,7 @@ export class GroupLeader {
   readonly holderWaits: HolderWaits;
   readonly lease: Lease;
   readonly #options: GroupLeaderOptions;
-  readonly #leader: Leader<Waiter>;
+  readonly #leader: Readonly<Leader<Waiter>>;
   readonly #proposer: LeaderProposer;
   readonly #sender: Readonly<Sender>;
   readonly #pages: PageSender;
@@ -322,6 +322,14 @@ export class GroupLeader {
     this.#proposer.handover.begin(drained, this.#options.disk.status);
   }
 
+  /** Names the successor. It does not defer to others, so it must get every entry first. */
+  nameSuccessor(successor: number): void {
+    const { group, links } = this.#options;
+    this.#sender.flush();
+    const message = { type: "campaign", group, epoch: this.epoch, successor } as const;
+    for (const peer of links.peers) peer.send(message);
+  }
+
   get handsOver(): boolean {
     return this.#proposer.handover.underWay;
   }
@@ -473,8 +481,8 @@ export class GroupLeader {
     this.memberChanges.progressed();
   }
 
-  turnEnded(): void {
-    this.#proposer.memory.review();
+  turnEnded(replicaBytes: number): void {
+    this.#proposer.memory.review(replicaBytes);
   }
 
   storageFailed(): void {

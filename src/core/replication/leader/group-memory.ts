@@ -258,10 +258,10 @@ export class GroupMemory implements MemoryPressure {
    * Decides which followers are full and which are paused. Called after each turn, and whenever a
    * follower's memory or state has changed.
    */
-  review(): void {
+  review(leaderBytes = this.#parts.leadership.replica.bytes): void {
     let isCalm = true;
-    for (const reporter of this.#reporters) {
-      isCalm &&= !reporter.paused && this.#roomOf(reporter) > 0;
+    for (const { paused, report } of this.#reporters) {
+      isCalm &&= !paused && roomAt(report, leaderBytes) > 0;
     }
     this.#neededReporter = undefined;
     this.#followerTight = false;

@@ -96,13 +96,16 @@ export class Leader<Waiter> {
   readonly epoch: number;
   /** Whether a controller assigns the members, so that a later epoch may have different ones. */
   readonly assigned: boolean;
+  /** The other members in order, followed by the learners. Indexes never change. */
+  readonly followers: readonly Readonly<Progress>[];
+  /** The sequence number of the newest write. */
+  sequence: number;
+  quorum: QuorumState;
   readonly #followers: Progress[];
   readonly #replica: Replica;
   readonly #pending: PendingWrites<Waiter>;
   readonly #pageBudget: number;
   readonly #namesDecisions: (() => boolean) | undefined;
-  #sequence: number;
-  #quorum: QuorumState;
   /** The sequence number of the last entry that changed the quorum; 0 if there is none. */
   #quorumSequence: number;
   /**
@@ -119,26 +122,17 @@ export class Leader<Waiter> {
     assertRule(inherited >= 0 && inherited <= sequence, "only numbers in use are committed");
     this.epoch = options.epoch;
     this.#replica = replica;
-    this.#sequence = sequence;
+    this.sequence = sequence;
     this.#pageBudget = options.pageBudget;
     this.#namesDecisions = options.namesDecisions;
-    this.#quorum = options.quorum;
+    this.quorum = options.quorum;
     this.#quorumSequence = replica.get(QUORUM_KEY)?.sequence ?? 0;
     this.#assumed = options.quorum.writes;
     this.assigned = options.assigned ?? false;
     const { followerCount: length } = options;
     this.#followers = Array.from({ length }, (_, lane) => new Progress({ learner: false, lane }));
+    this.followers = this.#followers;
     this.#pending = this.#inherit(sequence - inherited, sequence);
-  }
-
-  /** The other members in order, followed by the learners. Indexes never change. */
-  get followers(): readonly Readonly<Progress>[] {
-    return this.#followers;
-  }
-
-  /** The sequence number of the newest write. */
-  get sequence(): number {
-    return this.#sequence;
   }
 
   get commitWatermark(): number {
@@ -165,11 +159,7 @@ export class Leader<Waiter> {
 
   /** How many followers must acknowledge a write that is accepted now. */
   get writeQuorum(): number {
-    return this.#quorum.writes;
-  }
-
-  get quorum(): QuorumState {
-    return this.#quorum;
+    return this.quorum.writes;
   }
 
   /** How many followers could acknowledge a write that is accepted now. */
@@ -211,7 +201,7 @@ export class Leader<Waiter> {
 
   /** Makes the followers with these indexes the voters, and all others learners. */
   setVoters(voters: readonly number[], outgoing: OutgoingVoters | undefined): void {
-    const { revision } = this.#quorum.membership ?? {};
+    const { revision } = this.quorum.membership ?? {};
     const description = JSON.stringify([voters, this.#followers.length, revision, outgoing]);
     if (description === this.#voters) {
       return;
@@ -225,13 +215,13 @@ export class Leader<Waiter> {
     const lanesOf = (indexes: readonly number[]) => indexes.map((at) => this.#progress(at).lane);
     const previous = outgoing && { ...outgoing, followers: lanesOf(outgoing.followers) };
     const counted = INJECTED_BUG === "joining-counts" ? [...this.#followers.keys()] : voters;
-    this.#pending.setVoters(lanesOf(counted), this.#quorum.writes, previous);
+    this.#pending.setVoters(lanesOf(counted), this.quorum.writes, previous);
   }
 
   /** Accepts a step of a membership change. The caller must call `setVoters` in the same turn. */
   changeMembers(quorum: QuorumState, nowMs: number): Entry {
     this.#assumed = quorum.writes;
-    return this.#acceptEntry(quorum, { nowMs, decides: quorum.target !== this.#quorum.target });
+    return this.#acceptEntry(quorum, { nowMs, decides: quorum.target !== this.quorum.target });
   }
 
   /**
@@ -239,7 +229,7 @@ export class Leader<Waiter> {
    * says whether the group was created with the default.
    */
   hasDefaultQuorum(firstIsDefault = false): boolean {
-    const { membership, defaultQuorum = false } = this.#quorum;
+    const { membership, defaultQuorum = false } = this.quorum;
     return membership?.defaultQuorum ?? (this.#quorumSequence > 0 ? defaultQuorum : firstIsDefault);
   }
 
@@ -253,7 +243,7 @@ export class Leader<Waiter> {
     const holders = this.#followers.filter(
       ({ learner, synced, watermark }) => !learner && synced && watermark >= this.#quorumSequence,
     );
-    return holders.length >= this.#quorum.writes;
+    return holders.length >= this.quorum.writes;
   }
 
   /** Removes a follower. Its index is not reused. */
@@ -282,8 +272,8 @@ export class Leader<Waiter> {
    */
   accept(writes: readonly Write[], nowMs: number, waiter?: Waiter): readonly Entry[] {
     invariant(writes.length > 0, "a batch has at least one entry");
-    this.#sequence += 1;
-    const sequence = this.#sequence;
+    this.sequence += 1;
+    const { sequence } = this;
     const entries: Entry[] = [];
     let bytes = 0;
     for (const write of writes) {
@@ -295,7 +285,7 @@ export class Leader<Waiter> {
       entries.push(entry);
       bytes += write.key.length + (write.value?.length ?? 0);
     }
-    const required = this.#quorum.writes;
+    const required = this.quorum.writes;
     this.#pending.add({ sequence, required, acceptedAtMs: nowMs, bytes, waiter });
     return entries;
   }
@@ -306,10 +296,10 @@ export class Leader<Waiter> {
       this.#followers.every(({ removed }) => removed),
       "only a single node discards keys",
     );
-    this.#sequence += 1;
-    const sequence = this.#sequence;
+    this.sequence += 1;
+    const { sequence } = this;
     this.#replica.discard(victims, sequence);
-    const required = this.#quorum.writes;
+    const required = this.quorum.writes;
     this.#pending.add({ sequence, required, acceptedAtMs: nowMs, bytes: 0, waiter: undefined });
   }
 
@@ -332,14 +322,14 @@ export class Leader<Waiter> {
 
   /** Returns the joint quorum that would apply during a change to this target. */
   quorumTowards(target: number): QuorumState {
-    return jointQuorum(this.#quorum, target, this.#assumed);
+    return jointQuorum(this.quorum, target, this.#assumed);
   }
 
   /** Accepts and returns the final entry of a quorum change, if it is safe to do so now. */
   completeQuorumChange(nowMs: number): Entry | undefined {
-    const isDue = !isStable(this.#quorum) && this.quorumCommitted && this.quorumHeld;
+    const isDue = !isStable(this.quorum) && this.quorumCommitted && this.quorumHeld;
     if (!isDue) return undefined;
-    const { target, revert } = this.#quorum;
+    const { target, revert } = this.quorum;
     const defaultQuorum = this.hasDefaultQuorum() || undefined;
     return this.#completeChangeTo(target, { revert, defaultQuorum }, { nowMs, decides: false });
   }
@@ -356,7 +346,7 @@ export class Leader<Waiter> {
   acknowledged(follower: number, ack: Acknowledgement): PendingWrite<Waiter>[] {
     const progress = this.#progress(follower);
     const claimed = Math.max(ack.watermark, ack.pagedTo);
-    if (!progress.connected || claimed > this.#sequence) {
+    if (!progress.connected || claimed > this.sequence) {
       return [];
     }
     const counted = progress.acknowledge(ack);
@@ -390,8 +380,8 @@ export class Leader<Waiter> {
   /** Starts catch-up for a follower that has connected and reported its state. */
   joined(follower: number, held: HeldState): void {
     const progress = this.#progress(follower);
-    progress.join(held, this.#sequence);
-    assertRule(progress.watermark <= this.#sequence, "no follower is ahead of its leader");
+    progress.join(held, this.sequence);
+    assertRule(progress.watermark <= this.sequence, "no follower is ahead of its leader");
     if (!progress.synced && progress.lane >= 0) {
       this.#pending.forget(progress.lane);
     }
@@ -420,7 +410,7 @@ export class Leader<Waiter> {
 
   /** Resumes replication once the follower's queue has drained. Catch-up fills the gap. */
   resume(follower: number): void {
-    this.#progress(follower).catchUp(this.#sequence);
+    this.#progress(follower).catchUp(this.sequence);
   }
 
   /**
@@ -435,7 +425,7 @@ export class Leader<Waiter> {
     stepBudget = this.#pageBudget,
   ): CatchUpPage | undefined {
     const progress = this.#progress(follower);
-    const range = progress.nextRange(this.#sequence, room);
+    const range = progress.nextRange(this.sequence, room);
     if (range === undefined) {
       return undefined;
     }
@@ -448,11 +438,11 @@ export class Leader<Waiter> {
     const newest = entries[entries.length - 1]?.sequence ?? until;
     const last = this.#replica.firstAbove(newest, until) === undefined;
     const upTo = last ? until : newest;
-    assertRule(from <= upTo && upTo <= this.#sequence, "a page covers only numbers in use");
+    assertRule(from <= upTo && upTo <= this.sequence, "a page covers only numbers in use");
     progress.pageSent(upTo);
     const { horizon } = this.#replica;
     const { commitWatermark } = this;
-    return { entries, from, upTo, reset, last, needs: this.#sequence, horizon, commitWatermark };
+    return { entries, from, upTo, reset, last, needs: this.sequence, horizon, commitWatermark };
   }
 
   /**
@@ -507,8 +497,8 @@ export class Leader<Waiter> {
    * is the smaller of the two, or always C if the members can change.
    */
   get confirmationsNeeded(): number {
-    const { writes, elections } = this.#quorum;
-    const canChange = this.assigned || this.#quorum.membership !== undefined;
+    const { writes, elections } = this.quorum;
+    const canChange = this.assigned || this.quorum.membership !== undefined;
     if (canChange && INJECTED_BUG !== "read-by-min") {
       return writes + 1;
     }
@@ -553,7 +543,7 @@ export class Leader<Waiter> {
   }
 
   #acceptQuorum(quorum: QuorumState, step: QuorumStep): Entry {
-    const { membership } = this.#quorum;
+    const { membership } = this.quorum;
     // Only a forced quorum change can happen during a joint configuration. It ends the joint
     // configuration, because the old voters may be gone.
     const ended = membership?.outgoing && {
@@ -572,9 +562,9 @@ export class Leader<Waiter> {
   #acceptEntry(quorum: QuorumState, { nowMs, decides }: QuorumStep): Entry {
     assertRule(quorum.elections <= quorum.writes, "elections assume no more than writes need");
     assertRule(quorum.writes >= this.#assumed, "writes need what any candidate may assume");
-    this.#quorum = quorum;
+    this.quorum = quorum;
     const decision = decides
-      ? decisionAt({ epoch: this.epoch, sequence: this.#sequence + 1 })
+      ? decisionAt({ epoch: this.epoch, sequence: this.sequence + 1 })
       : decisionOf(this.#replica.get(QUORUM_KEY));
     const value = quorumToValue(quorum, this.#namesDecisions?.() ? decision : undefined);
     const entry = this.accept([{ key: QUORUM_KEY, value }], nowMs)[0] as Entry;
@@ -594,14 +584,14 @@ export class Leader<Waiter> {
   #inherit(committed: number, newest: number): PendingWrites<Waiter> {
     const first = this.#replica.firstAbove(committed, newest) ?? Math.max(committed + 1, newest);
     const pending = new PendingWrites<Waiter>(first - 1, committed);
-    if (this.#quorum.membership?.outgoing !== undefined) {
+    if (this.quorum.membership?.outgoing !== undefined) {
       // Block all commits until `setVoters` names the old and the new voters. Otherwise the entries
       // would commit at once if the new voters need no follower.
-      pending.setVoters([], this.#quorum.writes, { followers: [], required: 1 });
+      pending.setVoters([], this.quorum.writes, { followers: [], required: 1 });
     }
     for (let sequence = first; sequence <= newest; sequence++) {
       const acceptedAtMs = Number.NEGATIVE_INFINITY;
-      const required = this.#quorum.writes;
+      const required = this.quorum.writes;
       pending.add({ sequence, required, acceptedAtMs, bytes: 0, waiter: undefined });
     }
     pending.persisted(newest);

@@ -77,5 +77,5 @@ export interface GroupLeaderOptions extends GroupOptions {
 /** The dependencies shared by all components of a leader. */
 export interface LeaderParts extends GroupLeaderOptions {
   readonly leadership: Leadership;
-  readonly leader: Leader<Waiter>;
+  readonly leader: Readonly<Leader<Waiter>>;
 }

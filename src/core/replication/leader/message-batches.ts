@@ -37,5 +37,7 @@ function sizeOf(entry: Entry): number {
 
 /** Returns the approximate size of the entries in a frame, in bytes. */
 export function sizeOfAll(entries: readonly Entry[]): number {
-  return entries.reduce((sum, entry) => sum + sizeOf(entry), 0);
+  let bytes = 0;
+  for (const entry of entries) bytes += sizeOf(entry);
+  return bytes;
 }

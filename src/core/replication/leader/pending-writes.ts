@@ -58,7 +58,7 @@ export class PendingWrites<Waiter> {
   bytes = 0;
   readonly largest = new LargestItem();
   /** The pending writes in order of acceptance, and so also of sequence numbers and deadlines. */
-  readonly #writes: SequenceWindow<PendingWrite<Waiter>>;
+  readonly #writes: Readonly<SequenceWindow<PendingWrite<Waiter>>>;
   readonly #start: number;
   readonly #committedAtStart: number;
   /**

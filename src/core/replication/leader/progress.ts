@@ -103,6 +103,14 @@ export class Progress {
    * a synced follower on this connection.
    */
   storedCommit = 0;
+  /** Whether the follower has reported its state on the current connection. */
+  connected = false;
+  /** Whether new entries are withheld because the follower cannot keep up. */
+  behind = false;
+  /** Whether the follower has everything except the entries in flight. */
+  streaming = false;
+  /** Whether the follower has a complete replica of this epoch, or had one when last connected. */
+  synced = false;
   /** The leader's newest sequence number when the follower connected. */
   #connectedAt = 0;
   /**
@@ -111,8 +119,8 @@ export class Progress {
    */
   #snapshotAt = 0;
   #state: State = AWAY;
-  /** The last reported state of the follower's replica in this epoch. It survives a disconnect. */
-  #replica: "empty" | "building" | "synced" = "empty";
+  /** Whether the follower has last reported a complete or partial replica of this epoch. */
+  #hasState = false;
   /**
    * The sequence number up to which the follower's acknowledgements have been counted. It is reset
    * on each new connection.
@@ -138,30 +146,9 @@ export class Progress {
     this.#counted = 0;
   }
 
-  /** Whether the follower has reported its state on the current connection. */
-  get connected(): boolean {
-    return this.#state !== AWAY && this.#state !== REMOVED;
-  }
-
-  /** Whether the follower has a complete replica of this epoch, or had one when last connected. */
-  get synced(): boolean {
-    return this.#replica === "synced";
-  }
-
   /** Whether the follower is a voter that can acknowledge writes, now or once its queue drains. */
   get isPresent(): boolean {
     return !this.learner && this.connected && this.synced;
-  }
-
-  /** Whether new entries are withheld because the follower cannot keep up. */
-  get behind(): boolean {
-    const state = this.#state;
-    return state.name === "behind" || (state.name === "catching up" && state.alone);
-  }
-
-  /** Whether the follower has everything except the entries in flight. */
-  get streaming(): boolean {
-    return this.#state === STREAMING;
   }
 
   /** The follower still needs the tombstones above this sequence number in order to catch up. */
@@ -190,7 +177,8 @@ export class Progress {
    */
   join(held: HeldState, newest: number): void {
     const { usable, synced, watermark, pagedTo } = held;
-    this.#replica = usable ? (synced ? "synced" : "building") : "empty";
+    this.#hasState = usable;
+    this.synced = usable && synced;
     this.watermark = usable ? watermark : 0;
     this.#pagedTo = usable ? pagedTo : 0;
     this.round = 0;
@@ -205,18 +193,18 @@ export class Progress {
     // for all writes that the follower holds.
     this.#counted = 0;
     this.#falls = 0;
-    this.#state = AWAY;
+    this.#enter(AWAY);
     this.catchUp(newest);
   }
 
   leave(): void {
-    this.#state = AWAY;
+    this.#enter(AWAY);
   }
 
   /** Pauses replication because the data in flight exceeds the limit. */
   fallBehind(): void {
     this.#falls += this.#state.name === "catching up" ? 1 : 0;
-    this.#state = BEHIND;
+    this.#enter(BEHIND);
   }
 
   /**
@@ -230,11 +218,11 @@ export class Progress {
     }
     const next = Math.max(this.watermark, this.#pagedTo);
     const alone = !this.learner && this.#falls > FALLS_MAX;
-    this.#state = { name: "catching up", next, until: newest, awaited: [], alone };
+    this.#enter({ name: "catching up", next, until: newest, awaited: [], alone });
   }
 
   remove(): void {
-    this.#state = REMOVED;
+    this.#enter(REMOVED);
     this.learner = true;
     this.outgoing = false;
   }
@@ -254,7 +242,7 @@ export class Progress {
     if (!ack.synced) {
       return undefined;
     }
-    this.#replica = "synced";
+    this.#hasState = this.synced = true;
     this.storedCommit = Math.max(this.storedCommit, ack.storedCommit ?? 0);
     let counts = !this.learner || this.outgoing;
     if (INJECTED_BUG === "learner-counts" || INJECTED_BUG === "joining-counts") counts = true;
@@ -277,12 +265,12 @@ export class Progress {
       return undefined;
     }
     const hurries =
-      room !== "full" && this.#replica === "building" && !this.learner && !state.alone;
+      room !== "full" && this.#hasState && !this.synced && !this.learner && !state.alone;
     const mayOverlap = room === "underused" || (hurries && state.awaited.length === 1);
     if (state.awaited.length > 0 && !(mayOverlap && state.next < state.until)) {
       return undefined;
     }
-    const reset = this.#replica === "empty" && state.next === 0;
+    const reset = !this.#hasState && state.next === 0;
     if (reset || state.alone) {
       // Extend the pages to the newest entry, because this follower has missed the new entries so
       // far. An empty follower ignores them until its first page, which may have been delayed. A
@@ -299,12 +287,21 @@ export class Progress {
       state.awaited.push(upTo);
       state.next = upTo;
       state.alone &&= upTo < state.until;
+      this.#enter(state);
     }
+  }
+
+  /** The flags are stored, not derived, because each write reads them for every follower. */
+  #enter(state: State): void {
+    this.#state = state;
+    this.connected = state !== AWAY && state !== REMOVED;
+    this.behind = state === BEHIND || (state.name === "catching up" && state.alone);
+    this.streaming = state === STREAMING;
   }
 
   #takePaged(pages: CatchingUp, pagedTo: number): void {
     if (pages.awaited.some((end) => end <= pagedTo && end >= pages.until)) {
-      this.#state = STREAMING;
+      this.#enter(STREAMING);
       this.#falls = 0;
     } else {
       pages.awaited = pages.awaited.filter((end) => end > pagedTo);

@@ -209,7 +209,8 @@ export class LeaderProposer implements Proposer {
 
   get #isAtPendingLimit(): boolean {
     const { leader, pendingBytes } = this.#parts;
-    return leader.pendingBytes - leader.exemptBytes >= pendingBytes;
+    const excessBytes = leader.pendingBytes - pendingBytes;
+    return excessBytes >= 0 && excessBytes >= leader.exemptBytes;
   }
 
   get refusal(): KvError | undefined {

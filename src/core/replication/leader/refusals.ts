@@ -43,7 +43,7 @@ export function tooFewForWrites(parts: Parameters<typeof tooFewCanConfirm>[0]): 
  * queues are full. `risk` ends the sentence with an alternative and its cost.
  */
 export function tooFewCanConfirm(
-  { leader, links }: { readonly leader: Leader<unknown>; readonly links: PeerLinks },
+  { leader, links }: { readonly leader: Readonly<Leader<unknown>>; readonly links: PeerLinks },
   required: number,
   risk = "",
 ): KvError {

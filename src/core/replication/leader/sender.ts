@@ -109,6 +109,12 @@ export class Sender {
     this.#delay.connectionLost(follower);
   }
 
+  /** Sends the entries that are held back for any reason, so that no later message passes them. */
+  flush(): void {
+    this.#sendHeld();
+    this.#delay.flush();
+  }
+
   stop(): void {
     this.#sendHeld();
     this.#cancelAnnounce?.();

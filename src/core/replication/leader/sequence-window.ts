@@ -16,47 +16,35 @@ const SLOTS_MIN = 64;
 const SLOTS_KEPT_MAX = 4_096;
 
 export class SequenceWindow<T extends object> {
+  /** The lowest sequence number in the ring, or the next one if the ring is empty. */
+  first: number;
+  /** The sequence number that was added last. */
+  newest: number;
+  size = 0;
   #slots: (T | undefined)[] = empty(SLOTS_MIN);
-  #first: number;
-  #newest: number;
-  #size = 0;
 
   /** The first item added must have the sequence number after `sequence`. */
   constructor(sequence: number) {
-    this.#first = sequence + 1;
-    this.#newest = sequence;
-  }
-
-  get size(): number {
-    return this.#size;
-  }
-
-  /** The lowest sequence number in the ring, or the next one if the ring is empty. */
-  get first(): number {
-    return this.#first;
-  }
-
-  /** The sequence number that was added last. */
-  get newest(): number {
-    return this.#newest;
+    this.first = sequence + 1;
+    this.newest = sequence;
   }
 
   get(sequence: number): T | undefined {
     // The low bits of the sequence number select its slot.
-    return sequence < this.#first || sequence > this.#newest
+    return sequence < this.first || sequence > this.newest
       ? undefined
       : this.#slots[sequence & (this.#slots.length - 1)];
   }
 
   /** Adds an item. `sequence` must directly follow the newest sequence number. */
   add(sequence: number, item: T): void {
-    invariant(sequence === this.#newest + 1, "sequence numbers are added in order");
-    if (sequence - this.#first === this.#slots.length) {
+    invariant(sequence === this.newest + 1, "sequence numbers are added in order");
+    if (sequence - this.first === this.#slots.length) {
       this.#resize(2 * this.#slots.length);
     }
-    this.#newest = sequence;
+    this.newest = sequence;
     this.#slots[sequence & (this.#slots.length - 1)] = item;
-    this.#size += 1;
+    this.size += 1;
   }
 
   /** Deletes an item, which must exist. */
@@ -64,18 +52,18 @@ export class SequenceWindow<T extends object> {
     invariant(this.get(sequence) !== undefined, "the deleted sequence number is in the window");
     const mask = this.#slots.length - 1;
     this.#slots[sequence & mask] = undefined;
-    this.#size -= 1;
-    while (this.#first <= this.#newest && this.#slots[this.#first & mask] === undefined) {
-      this.#first += 1;
+    this.size -= 1;
+    while (this.first <= this.newest && this.#slots[this.first & mask] === undefined) {
+      this.first += 1;
     }
-    if (this.#size === 0 && this.#slots.length > SLOTS_KEPT_MAX) {
+    if (this.size === 0 && this.#slots.length > SLOTS_KEPT_MAX) {
       this.#slots = empty(SLOTS_MIN);
     }
   }
 
   /** Yields all items in order of sequence number. */
   *values(): IterableIterator<T> {
-    for (let sequence = this.#first; sequence <= this.#newest; sequence++) {
+    for (let sequence = this.first; sequence <= this.newest; sequence++) {
       const item = this.get(sequence);
       if (item !== undefined) {
         yield item;
@@ -85,7 +73,7 @@ export class SequenceWindow<T extends object> {
 
   #resize(slots: number): void {
     const larger = empty<T>(slots);
-    for (let sequence = this.#first; sequence <= this.#newest; sequence++) {
+    for (let sequence = this.first; sequence <= this.newest; sequence++) {
       larger[sequence & (slots - 1)] = this.get(sequence);
     }
     this.#slots = larger;

@@ -40,7 +40,7 @@ interface DelayParts extends Pick<LeaderParts, "clock" | "random" | "lab" | "cre
 
 export class SimulatedDelay {
   readonly #parts: DelayParts;
-  readonly #line: Pick<DelayLine<Held>, "hold" | "clear">;
+  readonly #line: Pick<DelayLine<Held>, "hold" | "clear"> & { flush?(): void };
   /** Indexed by follower and created on first use. */
   readonly #lanes: Lane[] = [];
 
@@ -55,11 +55,11 @@ export class SimulatedDelay {
    * still held.
    */
   applies(follower: number): boolean {
-    return this.#parts.lab.maxDelayMs > 0 || this.#laneTo(follower).heldBatches.size > 0;
+    return this.#parts.lab.maxDelayMs > 0 || (this.#lanes[follower]?.heldBatches.size ?? 0) > 0;
   }
 
   heldBytes(follower: number): number {
-    return this.#laneTo(follower).heldBytes;
+    return this.#lanes[follower]?.heldBytes ?? 0;
   }
 
   exemptBytes(follower: number): number {
@@ -68,6 +68,10 @@ export class SimulatedDelay {
 
   connectionLost(follower: number): void {
     this.#laneTo(follower).connection += 1;
+  }
+
+  flush(): void {
+    this.#line.flush?.();
   }
 
   stop(): void {

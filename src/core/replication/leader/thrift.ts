@@ -11,7 +11,7 @@ import { pushAll } from "#base/structures/arrays.ts";
 import { type Entry, keep } from "../../entries/formats/entry.ts";
 import type { Progress } from "./progress.ts";
 
-/** The interval between messages to all followers. */
+/** The longest time for which an entry is held back. */
 export const THRIFT_WINDOW_MS = 2;
 /**
  * How many turns without a pause count as sustained load. During a shorter burst, entries are sent
@@ -35,6 +35,9 @@ export class Thrift {
   readonly #afterTurns: number;
   /** The number of turns since the last pause. */
   #turns = 0;
+  #lastTurnMs = Number.NEGATIVE_INFINITY;
+  /** Whether the last turn went to all followers, so that their replies rank them. */
+  #isRanked = false;
   #spared: readonly number[] = [];
   #held: Entry[] = [];
   #heldUnits = 0;
@@ -67,13 +70,18 @@ export class Thrift {
     leader: { readonly followers: readonly Readonly<Progress>[]; readonly writeQuorum: number },
   ): number {
     const { entries, units, nowMs } = turn;
-    this.#turns = nowMs > this.#windowEndsMs + PAUSE_MS ? 1 : this.#turns + 1;
-    const mayWait = nowMs < this.#windowEndsMs && this.#heldUnits + units <= this.#heldUnitsMax;
-    if (!mayWait) {
-      this.#windowEndsMs = nowMs + THRIFT_WINDOW_MS;
-    } else if (this.#spared.length === 0 && this.#turns > this.#afterTurns) {
+    const gapMs = nowMs - this.#lastTurnMs;
+    this.#lastTurnMs = nowMs;
+    this.#turns = gapMs > PAUSE_MS ? 1 : this.#turns + 1;
+    const opens = this.#spared.length === 0 && this.#isRanked && this.#turns > this.#afterTurns;
+    if (opens) this.#windowEndsMs = nowMs + THRIFT_WINDOW_MS;
+    // Holding a turn back saves a message only if the next turn comes within the window.
+    const mayWait =
+      nowMs + gapMs < this.#windowEndsMs && this.#heldUnits + units <= this.#heldUnitsMax;
+    if (opens && mayWait) {
       this.#spared = this.#quickestFirst(leader.followers).slice(leader.writeQuorum);
     }
+    this.#isRanked = !mayWait || this.#spared.length === 0;
     if (this.#spared.length === 0) {
       return 0;
     }
@@ -100,9 +108,8 @@ export class Thrift {
     const holds = (index: number) => followers[index]?.watermark ?? 0;
     const answered = (index: number) => this.#answered[index] ?? 0;
     return followers
-      .flatMap(({ streaming, synced, learner }, index) =>
-        streaming && synced && !learner ? index : [],
-      )
+      .map((_, index) => index)
+      .filter((index) => followers[index]?.isPresent && followers[index].streaming)
       .sort((one, other) => holds(other) - holds(one) || answered(one) - answered(other));
   }
 }

@@ -185,7 +185,13 @@ export class Node {
     const room = { memory: this.memory, directory: files?.directory };
     this.#images = new Images({ ...parts, ...room, pieceBytes: settings.catchUpBytes });
     this.#rowWriter = files && new RowWriter({ ...parts, files, groups: this.#groups });
+    if (files) files.replicaOf = (group) => this.#journaledReplica(group);
     this.quorumSetting = role === "worker" ? undefined : this.#addOnlyGroup();
+  }
+
+  #journaledReplica(number: number): Replica | undefined {
+    const group = this.#groups.get(number);
+    return group?.isJournaled && !group.replica.isLoading ? group.replica : undefined;
   }
 
   #loadLevel(): FeatureLevel {
@@ -323,10 +329,9 @@ export class Node {
     return new Map([...this.#stored].map(([group, { record }]) => [group, record]));
   }
 
-  /** The open replicas whose entries in memory equal their rows on disk, by group. */
+  /** The open replicas whose entries in memory equal those on disk, by group. */
   get storedReplicas(): Map<number, Replica> {
-    const hasFile = (group: number) => this.#parts.storage.files?.adopted.has(group);
-    const stored = [...this.#groups].filter(([group, { isStored }]) => isStored && !hasFile(group));
+    const stored = [...this.#groups].filter(([, { isStored }]) => isStored);
     return new Map(stored.map(([group, { replica }]) => [group, replica]));
   }
 
@@ -468,6 +473,15 @@ export class Node {
   close(): void {
     this.stop();
     this.clock.end();
+  }
+
+  /**
+   * Moves a small store from its snapshot files into rows, and returns `storedReplicas`. Call it
+   * after `close`.
+   */
+  finishStoring(): Map<number, Replica> {
+    this.#rowWriter?.finishIfSmall();
+    return this.storedReplicas;
   }
 
   /** The files in which this node has saved lost writes, and which nobody has deleted yet. */

@@ -11,6 +11,8 @@ import type { Environment, GroupSettings } from "../options.ts";
 
 /** The bytes written per step. A step takes about a millisecond, plus one disk sync. */
 const STEP_BYTES = 32 * 1024;
+/** A stop writes the rows of up to this much data, counted as in memory with its indexes. */
+const SMALL_BYTES = 16 * 1024 * 1024;
 const RETRY_AFTER_MS = 10_000;
 /** How long a step waits before it tries again if the replica has changes that are not on disk. */
 const UNSTORED_MS = 1;
@@ -44,10 +46,29 @@ export class RowWriter {
   startNext(): void {
     if (this.#group?.clock.hasEnded === false) return;
     const { files, groups } = this.#parts;
+    if (files.checkpoints?.isActive()) return;
     const isDue = (number: number) => groups.get(number)?.follower.core.loading === false;
     const number = files.adopted.keys().find(isDue) ?? -1;
     this.#group = groups.get(number);
     if (this.#group) this.#continue(this.#group, this.#steps(number, this.#group));
+  }
+
+  /** At a stop, writes all rows at once if the node has little data, so that SQLite has it all. */
+  finishIfSmall(): void {
+    const { files, groups, logger } = this.#parts;
+    if (groups.values().reduce((sum, { replica }) => sum + replica.bytes, 0) > SMALL_BYTES) return;
+    try {
+      files.checkpoints?.end();
+      for (const file of files.adopted.values()) {
+        const group = groups.get(file.group);
+        if (!group?.isStored) continue;
+        files.writeRows(file.group, [...group.replica.all()]);
+        files.release(file);
+      }
+    } catch (error) {
+      if (!(error instanceof StorageError)) throw error;
+      logger.warn("storage.uncompacted", { reason: error.message });
+    }
   }
 
   /** Runs each step right after a commit, when everything in memory is also on disk. */
@@ -75,7 +96,7 @@ export class RowWriter {
 
   /**
    * Writes the group's rows in steps, and yields the time to wait before the next step, if any.
-   * Ends early if another state replaces the replica.
+   * Ends early if another state replaces the replica, or checkpoints go into files.
    */
   *#steps(number: number, group: Source): Generator<number | undefined> {
     const { clock, files, logger, settings } = this.#parts;
@@ -84,6 +105,7 @@ export class RowWriter {
     const entries = replica.sorted();
     try {
       while (file && files.adopted.get(number)?.name === file.name && group.replica === replica) {
+        if (files.checkpoints?.isActive()) return;
         if (!group.isStored || files.awaitsSync?.()) {
           yield UNSTORED_MS;
           continue;

@@ -22,6 +22,7 @@ import {
   reserveFor,
   roomAfter,
   trustedFreeBytes,
+  usedBytesOf,
 } from "../../contracts/interfaces/disk-space.ts";
 import { StorageError } from "../../contracts/interfaces/storage.ts";
 import type { Journal, Participant } from "./journal.ts";
@@ -81,12 +82,12 @@ export class DiskRoom implements DiskPressure, Participant {
   get status(): DiskRoomStatus | undefined {
     const use = this.#use;
     if (use === undefined || !Number.isFinite(use.freeBytes)) return undefined;
-    // Count the commit log by its files, not by the rows that it will become
-    // (`uncheckpointedBytes`). The estimate of those rows is far too high for hot keys.
+    // Count the commit log and the snapshot files by their sizes, not by the rows that they will
+    // become. The estimate of those rows is far too high for hot keys.
     return {
-      roomBytes: growthLeft({ ...use, uncheckpointedBytes: 0 }),
-      usedBytes: use.dataBytes,
-      reserveBytes: reserveFor(use.dataBytes),
+      roomBytes: growthLeft({ ...use, uncheckpointedBytes: 0, owedBytes: 0 }),
+      usedBytes: usedBytesOf(use),
+      reserveBytes: reserveFor(usedBytesOf(use)),
       refusedWrites: this.#refusedWrites,
     };
   }
@@ -108,7 +109,7 @@ export class DiskRoom implements DiskPressure, Participant {
     const { use, memoryBytes, atMs } = this.#settled;
     if (clock.nowMs() - atMs > SETTLED_FOR_MS) return true;
     const { reclaimableBytes } = memory;
-    if (reclaimableBytes > AWAITED_SHARE * reserveFor(use.dataBytes)) return true;
+    if (reclaimableBytes > AWAITED_SHARE * reserveFor(usedBytesOf(use))) return true;
     const freedBytes = ROW_SPACE * Math.max(0, memoryBytes - memory.dataBytes);
     return roomAfter(use, cost, share) + freedBytes >= 0;
   }

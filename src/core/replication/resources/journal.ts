@@ -60,6 +60,8 @@ export interface JournalOptions {
 
 export class Journal {
   readonly #options: JournalOptions;
+  /** Bundles messages twice per turn: new entries before the transaction, and replies after it. */
+  readonly #together: (send: () => void) => void;
   /**
    * The participants of this turn, each listed once. For so few, an array is cheaper than a set.
    */
@@ -81,6 +83,7 @@ export class Journal {
 
   constructor(options: JournalOptions) {
     this.#options = options;
+    this.#together = options.network.together ?? ((send) => send());
   }
 
   /** The current disk error, if any. */
@@ -111,6 +114,14 @@ export class Journal {
   resume(): void {
     // Release the replies through an ordinary turn, which also stores any newer changes.
     for (const participant of this.#waiting) this.schedule(participant);
+  }
+
+  /**
+   * Ends the turn without waiting for the event loop. A stop can come between a step of background
+   * work and the end of its turn. Memory would then be ahead of the disk, and get no restart image.
+   */
+  endTurnNow(): void {
+    if (this.#scheduled.length > 0) this.#endTurn();
   }
 
   stop(): void {
@@ -193,19 +204,6 @@ export class Journal {
     });
     for (const participant of waiting) {
       participant.turnEnded?.();
-    }
-  }
-
-  /**
-   * Runs `send` so that the network can combine its messages. Called twice per turn: new entries
-   * are sent before the transaction, and replies after it.
-   */
-  #together(send: () => void): void {
-    const { network } = this.#options;
-    if (network.together === undefined) {
-      send();
-    } else {
-      network.together(send);
     }
   }
 

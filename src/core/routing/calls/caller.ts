@@ -5,6 +5,7 @@
 
 import type { ProcessClock } from "#base/scheduling/process-clock.ts";
 import type { CallSender, KeyForward, Sent } from "../../contracts/interfaces/forward-port.ts";
+import type { Transaction } from "../../contracts/requests/transaction.ts";
 import type { Network } from "../../links/network.ts";
 import type { Node } from "../../replication/node/node.ts";
 import { EXECUTE, type Method, READ, SETTLE } from "./methods.ts";
@@ -61,7 +62,11 @@ export function linkedForward(options: CallerOptions): KeyForward {
   }
 
   return {
-    execute: (to, transaction, sender) => call(to, EXECUTE, transaction, sender),
+    execute(to, transaction, sender) {
+      const sending = call(to, EXECUTE, transaction, sender);
+      retainValues(transaction, sending);
+      return sending;
+    },
     settle: (to, request) => call(to, SETTLE, request),
     read: (to, key, level) => call(to, READ, { key, level }),
     block(to, wait) {
@@ -79,4 +84,17 @@ export function linkedForward(options: CallerOptions): KeyForward {
       for (const link of links.values()) link.retire();
     },
   };
+}
+
+/**
+ * A call is encoded only when its link is ready. By then, a retry at a new leader may have
+ * succeeded, after which the request no longer keeps its large values from being freed.
+ */
+function retainValues({ operations }: Transaction, sending: Promise<unknown>): void {
+  for (const operation of operations) {
+    if (operation.do !== "put" || typeof operation.value === "string") continue;
+    const { value } = operation;
+    value.retain();
+    void sending.then(() => value.release());
+  }
 }

@@ -125,19 +125,39 @@ function groupRanges({ group, clock }: Node, topology: GroupTopology): Ranges {
     const ordering = group.reads.untilKeyOrder();
     return ordering === undefined ? read() : ordering.then(() => inOrder(read));
   }
+  function list(options: ListOptions) {
+    const readPage = () => listPage([group.reads.walk.bind(group.reads)], options, clock);
+    if (!options.isSample) return inOrder(readPage);
+    topology.checkReadable();
+    const page = group.replica.indexes.glance(readPage);
+    return page ?? { items: group.reads.someKeys(options.limit), next: null };
+  }
   async function read(step: UsageStep) {
     return inOrder(() => [usagePage({ clock, replicas: [group.reads], countsManual: true }, step)]);
   }
   return {
     watch,
     usage: (options) => measureUsage({ clock, partitions: [ONLY], read }, options),
-    list: (options) =>
-      inOrder(() => listPage([group.reads.walk.bind(group.reads)], options, clock)),
+    list,
     async streamSnapshot() {
       // Confirm the leadership with a read. A leader that was deposed without noticing would lack
       // the writes acknowledged since.
       await topology.leader().engine.read("");
       return { watch: watch({ prefix: EVERY_DATABASE, after: undefined }) };
+    },
+    async streamChanges(options) {
+      const leader = topology.leader();
+      await leader.engine.read("");
+      const [after, shrink = 1] = [options.after?.position, options.shrink];
+      const following = watch({ prefix: EVERY_DATABASE, after, follows: true, watches: shrink });
+      // A leadership that has ended sends no heartbeat, so its reads would only time out.
+      const confirm = async () =>
+        group.leader === leader &&
+        leader.engine.read("").then(
+          () => true,
+          () => false,
+        );
+      return group.watches.changesOf({ ...options, watch: following, clock, confirm });
     },
   };
 }

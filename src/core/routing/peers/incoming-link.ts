@@ -12,6 +12,13 @@ import { admits, type Identity } from "./directory.ts";
 import type { LinkParts } from "./outgoing-link.ts";
 import { MESSAGE, type Message, PEER_ANSWER, PEER_IDENTITY, type PeerAnswer } from "./records.ts";
 
+/**
+ * A removed member accepts `PUBLISH` until it learns of its removal. Its link stays open this long,
+ * without effect, so that this node notices such a message and can disconnect its subscribers.
+ */
+const REMOVED_MS = 3_000;
+const REMOVED = "the sender is no longer a member";
+
 export interface IncomingLinkOptions extends Pick<LinkParts, "directory" | "clock" | "bytesMax"> {
   readonly link: Link;
   /** The `instance` in the sender's `hello`. */
@@ -38,6 +45,8 @@ export class IncomingLink implements LinkEvents {
   readonly #answers = new Backlog<PeerAnswer>();
   readonly #cancelCheck: Cancel;
   #sender: Identity | undefined;
+  /** Set once the sender has been removed. */
+  #cancelClose: Cancel | undefined;
   /** How many of the unhandled messages are published ones. */
   #unread = 0;
   #identified = false;
@@ -78,11 +87,12 @@ export class IncomingLink implements LinkEvents {
   }
 
   message(message: PeerMessage): void {
-    const { link, directory, held } = this.#options;
+    const { link, directory, clock, held } = this.#options;
     this.#active = true;
     if (this.#sender !== undefined && !admits(directory, this.#sender)) {
-      this.close("the sender is no longer a member");
-    } else if (message.type === "calls") {
+      this.#cancelClose ??= clock.after(REMOVED_MS, () => this.close(REMOVED));
+    }
+    if (message.type === "calls") {
       this.#stream.receive(message);
       if (!message.last) held();
       else if (!this.#behind) this.#handleSome();
@@ -106,6 +116,7 @@ export class IncomingLink implements LinkEvents {
   closed(): void {
     this.#closed = true;
     this.#cancelCheck();
+    this.#cancelClose?.();
     this.#options.closed();
   }
 
@@ -138,8 +149,12 @@ export class IncomingLink implements LinkEvents {
   };
 
   #handle(message: Message): void {
-    if (message.topic === "publish") this.#unread -= 1;
-    const payload = this.#options.handle(message);
+    const isRemoved = this.#cancelClose !== undefined;
+    if (message.topic === "publish") {
+      if (isRemoved) this.close(REMOVED);
+      else this.#unread -= 1;
+    }
+    const payload = isRemoved ? undefined : this.#options.handle(message);
     if (message.question === 0) return;
     if (this.#answers.bytes > this.#options.bytesMax) this.close("too many questions");
     this.#answers.add({ question: message.question, payload });

@@ -142,6 +142,10 @@ export class EntryTable {
     return page;
   }
 
+  isEmpty(side: number): boolean {
+    return this.#sideAfter.get(side - 1)?.side !== side;
+  }
+
   /** Deletes about `entriesMax` entries, or fewer large ones. Returns true if none is left. */
   sweep(side: number, entriesMax: number): boolean {
     let bytes = 0;

@@ -1,10 +1,16 @@
 /** The two ways to store the changes of a commit: as a record of the log, or as rows. */
 
-import type { GroupChange } from "../../contracts/interfaces/storage.ts";
+import { FILES_GROUP, type GroupChange, removalOf } from "../../contracts/interfaces/storage.ts";
 import type { LoggedChange } from "../formats/log-record.ts";
-import { recordToJson } from "../formats/record-json.ts";
+import { filesIn, recordToJson } from "../formats/record-json.ts";
 import type { Sides } from "./sides.ts";
 import type { Tables } from "./tables.ts";
+
+/** The tables of one connection to a database. */
+export interface Connected {
+  readonly tables: Tables;
+  readonly sides: Sides;
+}
 
 /**
  * Converts the changes for the commit log. Returns undefined if they must go to the tables, because
@@ -19,11 +25,10 @@ export function toLogged(
     if (clearIncoming || adopt || (incoming !== undefined && incoming.length > 0)) {
       return undefined;
     }
-    const side = sides.knownCurrent(group);
-    if (side === undefined && (entries?.length || forgotten?.length)) return undefined;
+    const hasSide = sides.knownCurrent(group) !== undefined;
+    if (!hasSide && (entries?.length || forgotten?.length)) return undefined;
     logged.push({
       group,
-      side: side ?? 0,
       forgotten: forgotten ?? [],
       entries: entries ?? [],
       record: record && recordToJson(record),
@@ -32,10 +37,8 @@ export function toLogged(
   return logged;
 }
 
-export function applyToTables(
-  change: GroupChange,
-  { sides, tables }: { readonly sides: Sides; readonly tables: Tables },
-): void {
+export function applyToTables(change: GroupChange, connected: Connected): void {
+  const { sides, tables } = connected;
   const { group, incoming = [], forgotten = [], entries = [], record } = change;
   if (change.clearIncoming) sides.clearIncoming(group);
   if (incoming.length > 0) {
@@ -43,13 +46,24 @@ export function applyToTables(
     for (const entry of incoming) tables.writer.putUnlessNewer(side, entry.key, entry);
   }
   if (change.adopt) sides.adopt(group);
-  if (forgotten.length > 0) {
-    const side = sides.current(group);
-    for (const key of forgotten) tables.writer.remove(side, key);
-  }
+  for (const key of forgotten) removeRow(connected, group, key);
   if (entries.length > 0) {
     const side = sides.current(group);
     for (const entry of entries) tables.writer.put(side, entry.key, entry);
   }
-  if (record) tables.putRecord(group, recordToJson(record));
+  if (record) putRecord(connected, group, recordToJson(record));
+  for (const file of record?.files ?? []) sides.keepRemovals(file.group);
+}
+
+/** Removes a key from a group's live state, which includes its snapshot file. */
+export function removeRow({ sides, tables }: Connected, group: number, key: string): void {
+  tables.writer.remove(sides.current(group), key);
+  const removed = sides.knownRemoved(group);
+  if (removed !== undefined) tables.writer.put(removed, key, removalOf(key));
+}
+
+export function putRecord({ sides, tables }: Connected, group: number, text: string): void {
+  tables.putRecord(group, text);
+  if (group !== FILES_GROUP) return;
+  sides.dropRemovalsExcept(new Set(filesIn(text).map((file) => file.group)));
 }

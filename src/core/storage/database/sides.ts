@@ -1,7 +1,7 @@
 /**
  * A *side* is a numbered set of rows in the `entries` table. This tracks which side holds each
- * group's live (`current`) state and staged (`incoming`) snapshot; see schema.ts. A rollback also
- * discards the changes made here.
+ * group's live (`current`) state, staged (`incoming`) snapshot, and the keys `removed` from its
+ * snapshot file; see schema.ts. A rollback also discards the changes made here.
  */
 
 import type { Database, Statement } from "bun:sqlite";
@@ -9,10 +9,11 @@ import { crc32 } from "node:zlib";
 import { DamagedRow } from "../disk/disk-error.ts";
 import type { Tables } from "./tables.ts";
 
-type SideState = "current" | "incoming" | "dropped";
+type SideState = "current" | "removed" | "incoming" | "dropped";
 
 interface GroupSides {
   current?: number;
+  removed?: number;
   incoming?: number;
 }
 
@@ -53,6 +54,7 @@ export class Sides {
     this.#change = database.query("UPDATE sides SET state = ?1, checksum = ?2 WHERE side = ?3");
     this.#delete = database.query("DELETE FROM sides WHERE side = ?1");
     this.#tables = tables;
+    tables.onRollback = () => (this.#cache = undefined);
     this.#lastBefore = before ? before.#lastBefore : (this.#select.all().at(-1)?.side ?? 0);
     this.#cache = this.#read();
   }
@@ -60,6 +62,11 @@ export class Sides {
   /** The group's current side, or undefined if it has none. */
   knownCurrent(group: number): number | undefined {
     return this.#now().groups.get(group)?.current;
+  }
+
+  /** The side of the group's removed keys, or undefined if it has no snapshot file. */
+  knownRemoved(group: number): number | undefined {
+    return this.#now().groups.get(group)?.removed;
   }
 
   /** The side of the group's staged snapshot, or -1, which has no entries, if there is none. */
@@ -95,9 +102,38 @@ export class Sides {
     this.#set(group, adopted, "current");
     sides.current = adopted;
     delete sides.incoming;
+    this.#renew(group, "removed");
   }
 
-  /** All current and incoming sides, in ascending order. */
+  /** Drops the group's rows and removed keys, which a new snapshot file replaces. */
+  clear(group: number): void {
+    this.#renew(group, "current");
+    this.#renew(group, "removed");
+  }
+
+  /** Gives the group a side for its removed keys, unless it has one. */
+  keepRemovals(group: number): void {
+    this.#of(group).removed ??= this.#make(group, "removed");
+  }
+
+  dropRemovalsExcept(groups: ReadonlySet<number>): void {
+    for (const [group, sides] of this.#now().groups) {
+      if (groups.has(group)) continue;
+      this.#drop(group, sides.removed);
+      delete sides.removed;
+    }
+  }
+
+  /** Replaces this side with an empty one, if it has entries. */
+  #renew(group: number, state: "current" | "removed"): void {
+    const sides = this.#of(group);
+    const side = sides[state];
+    if (side === undefined || this.#tables.rows.isEmpty(side)) return;
+    this.#drop(group, side);
+    sides[state] = this.#make(group, state);
+  }
+
+  /** All sides that are not dropped, in ascending order. */
   get kept(): number[] {
     const sides = [...this.#now().groups.values()].flatMap((each) => Object.values(each));
     return sides.sort((one, other) => one - other);
@@ -128,11 +164,6 @@ export class Sides {
     for (const side of this.#tables.rows.sides()) {
       if (!known.has(side)) throw new DamagedRow(`an entry on side ${side}`);
     }
-  }
-
-  /** Discards the cache. Call it after a rollback. */
-  forget(): void {
-    this.#cache = undefined;
   }
 
   #now(): SideCache {

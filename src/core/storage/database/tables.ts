@@ -45,6 +45,7 @@ export class Tables {
   #rows: EntryTable | undefined;
   /** Set while compaction copies the database to a new file, which must get each write too. */
   mirror: Mirror | undefined;
+  onRollback = (): void => {};
 
   constructor(database: Database, options?: ConnectionOptions) {
     this.#database = database;
@@ -68,6 +69,7 @@ export class Tables {
       this.transactions.run(work, options);
     } catch (error) {
       this.mirror?.cancel();
+      this.onRollback();
       throw error;
     }
   }

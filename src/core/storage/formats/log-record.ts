@@ -1,6 +1,6 @@
 /**
  * Encodes one commit as a log record: the entries it puts, the keys it removes and the group
- * records it stores. All changes are absolute (this side, key and value), so replay is idempotent.
+ * records it stores. All changes are absolute (this group, key and value), so replay is idempotent.
  *
  *   crc32 of the rest · record length · salt · span · number · changes · unsynced · padding
  *
@@ -8,6 +8,7 @@
  * `unsynced` counts the records right before this one that were not known to be durable when it was
  * written. A count of zero is left out.
  *
+ * A change is its group, eight unused bytes, its removed keys, its entries and its group record.
  * An entry is its key, its body, its epoch and its sequence.
  */
 import { crc32 } from "node:zlib";
@@ -23,8 +24,6 @@ import { DamagedRow } from "../disk/disk-error.ts";
 /** What a commit changes in one group's live state. The fields apply in this order. */
 export interface LoggedChange {
   readonly group: number;
-  /** The number of the row set that holds the group's live entries, or 0 if it has none yet. */
-  readonly side: number;
   readonly forgotten: readonly string[];
   readonly entries: readonly Entry[];
   /** The group's record as JSON, if it has changed. */
@@ -82,9 +81,9 @@ export class RecordWriter {
     return this.#buffer.fill(0, length, length + zeros).subarray(0, length + zeros);
   }
 
-  #change({ group, side, forgotten, entries, record }: LoggedChange): void {
+  #change({ group, forgotten, entries, record }: LoggedChange): void {
     this.#double(group);
-    this.#double(side);
+    this.#double(0);
     this.#uint32(forgotten.length);
     for (const key of forgotten) this.#text(key);
     this.#uint32(entries.length);
@@ -205,13 +204,13 @@ export function readRecord(bytes: Buffer, at: number, readOldEntry?: ReadEntry):
   const count = from.uint32();
   const read = count >= HAS_BODIES ? readEntry : readOldEntry;
   if (read === undefined) throw new DamagedRow("the log");
-  const changes = Array.from({ length: count % HAS_BODIES }, () => ({
-    group: from.number(),
-    side: from.number(),
-    forgotten: Array.from({ length: from.uint32() }, () => readText(from) ?? ""),
-    entries: Array.from({ length: from.uint32() }, () => read(from)),
-    record: readText(from),
-  }));
+  const changes = Array.from({ length: count % HAS_BODIES }, () => {
+    const group = from.number();
+    from.skip(8);
+    const forgotten = Array.from({ length: from.uint32() }, () => readText(from) ?? "");
+    const entries = Array.from({ length: from.uint32() }, () => read(from));
+    return { group, forgotten, entries, record: readText(from) };
+  });
   const hasCount = from.skip(0) + 4 <= at + recordLengthAt(bytes, at);
   return { changes, unsynced: hasCount ? from.uint32() : 0 };
 }

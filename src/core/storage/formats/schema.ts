@@ -6,6 +6,7 @@
  * `sides`: a side is one numbered set of a group's entries. `current` is the live state that the
  * group record describes, `incoming` is a snapshot being staged, and `dropped` is garbage that
  * compaction deletes. Switching to a snapshot of a million keys therefore changes two rows.
+ * `removed` has the keys that were removed since the group has had a snapshot file.
  *
  * `entries`: it has rowids, which keeps large values out of the B-tree of the keys. The epoch is
  * a double, as it is in memory.
@@ -34,6 +35,13 @@ export interface Schema {
   readonly recoveryAdvice: string;
 }
 
+export const SIDES_TABLE = `CREATE TABLE sides (
+     side INTEGER PRIMARY KEY,
+     group_id INTEGER NOT NULL,
+     state TEXT NOT NULL CHECK (state IN ('current', 'removed', 'incoming', 'dropped')),
+     checksum INTEGER NOT NULL
+   ) STRICT;`;
+
 export const ENTRIES_TABLE = `CREATE TABLE entries (
      side INTEGER NOT NULL,
      key TEXT NOT NULL,
@@ -52,12 +60,7 @@ export const NODE_SCHEMA: Schema = {
      record TEXT NOT NULL,
      checksum INTEGER NOT NULL
    ) STRICT;
-   CREATE TABLE sides (
-     side INTEGER PRIMARY KEY,
-     group_id INTEGER NOT NULL,
-     state TEXT NOT NULL CHECK (state IN ('current', 'incoming', 'dropped')),
-     checksum INTEGER NOT NULL
-   ) STRICT;
+   ${SIDES_TABLE}
    CREATE TABLE log (
      id INTEGER PRIMARY KEY CHECK (id = 0),
      salt INTEGER NOT NULL,
@@ -66,8 +69,8 @@ export const NODE_SCHEMA: Schema = {
      checksum INTEGER NOT NULL
    ) STRICT;
    ${ENTRIES_TABLE}`,
-  version: 9,
-  versionMax: 9,
+  version: 10,
+  versionMax: 10,
   recoveryAdvice: RECOVERY_ADVICE,
 };
 

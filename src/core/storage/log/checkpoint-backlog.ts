@@ -2,14 +2,18 @@
  * The changes in a log span that the tables lack: each key's last entry and each group's record.
  *
  * Small entries are packed, as in a replica. As objects they would take three times the memory,
- * and live long enough that only a full garbage collection frees them.
+ * and live long enough that only a full garbage collection frees them. A span that will probably go
+ * into snapshot files is kept as raw records instead, which are packed only if rows are needed.
  */
+import { runAtOnce } from "#base/scheduling/time-slice.ts";
+import type { SpanChanges } from "../../contracts/interfaces/file-checkpoint.ts";
 import { type Entry, ReceivedEntry } from "../../entries/formats/entry.ts";
 import { entrySizeOf } from "../../entries/formats/packed-entry.ts";
 import { EntryStore } from "../../entries/store/entry-store.ts";
 import { NO_RECORD } from "../../entries/store/places.ts";
-import type { RowStatements } from "../database/tables.ts";
+import { type Connected, putRecord, removeRow } from "../database/group-changes.ts";
 import type { LoggedChange } from "../formats/log-record.ts";
+import { RawRecords } from "./raw-records.ts";
 
 /**
  * Entries up to this size are copied into the packed store. A larger entry is kept as an object,
@@ -20,49 +24,107 @@ const PACKED_BYTES_MAX = 1_024;
 const PLACEHOLDER = -1;
 
 export class CheckpointBacklog {
-  /** The changed rows, by side (the numbered set of a group's entries that they belong to). */
-  readonly rows = new Map<number, BacklogRows>();
+  /** The groups whose entries have changed. */
+  readonly changes = new Map<number, SpanChanges>();
   /** Group records as JSON, by group. */
   readonly records = new Map<number, string>();
+  /** How many entries and removals were added, including those that later ones have replaced. */
+  added = 0;
+  readonly #rows = new Map<number, BacklogRows>();
+  /** The records that are not in `#rows` yet. */
+  #raw: RawRecords | undefined;
+
+  constructor(raw?: RawRecords) {
+    this.#raw = raw;
+  }
 
   /** Whether there is nothing to checkpoint. */
   get empty(): boolean {
-    return this.rows.size === 0 && this.records.size === 0;
+    return this.changes.size === 0 && this.records.size === 0;
   }
 
-  /**
-   * Returns a copy without the rows of these sides. The other rows are shared with the original.
-   */
-  without(sides: readonly number[]): CheckpointBacklog {
-    const copy = new CheckpointBacklog();
-    for (const [side, rows] of this.rows) if (!sides.includes(side)) copy.rows.set(side, rows);
-    for (const [group, text] of this.records) copy.records.set(group, text);
-    return copy;
+  get isRaw(): boolean {
+    return this.#raw !== undefined;
   }
 
-  /** Adds a change. Later changes replace earlier ones. */
-  add({ group, side, forgotten, entries, record }: LoggedChange): void {
-    if (forgotten.length + entries.length > 0) {
-      const rows = this.rows.getOrInsertComputed(side, () => new BacklogRows());
-      for (const key of forgotten) rows.remove(key);
-      for (const entry of entries) rows.put(entry);
+  /** The changed rows, by group. To avoid a long pause, run `packing` first. */
+  get rows(): ReadonlyMap<number, BacklogRows> {
+    if (this.isRaw) runAtOnce(this.packing());
+    return this.#rows;
+  }
+
+  /** Returns the changed rows of all other groups. */
+  without(groups: readonly number[]): Map<number, BacklogRows> {
+    const others = this.changes.keys().filter((group) => !groups.includes(group));
+    return new Map(others.map((group) => [group, this.rows.get(group) as BacklogRows]));
+  }
+
+  /** Adds a commit, whose record a raw backlog needs. Later changes replace earlier ones. */
+  add(commit: readonly LoggedChange[], encoded?: Buffer): void {
+    for (const { group, forgotten, entries, record } of commit) {
+      if (record !== undefined) this.records.set(group, record);
+      if (forgotten.length + entries.length === 0) continue;
+      const changes = this.changes.getOrInsertComputed(group, noChanges);
+      changes.firstSequence = Math.min(changes.firstSequence, entries[0]?.sequence ?? Infinity);
+      changes.removals += forgotten.length;
+      this.added += forgotten.length + entries.length;
     }
-    if (record !== undefined) this.records.set(group, record);
+    if (this.#raw === undefined) this.#pack(commit);
+    else this.#raw.add(encoded as Buffer);
   }
 
-  has(side: number, key: string): boolean {
-    return (this.rows.get(side)?.store.find(key) ?? NO_RECORD) !== NO_RECORD;
+  /** Packs the raw records one by one, and yields the number of changes in each. */
+  *packing(): Generator<number> {
+    for (let commit = this.#raw?.take(); commit !== undefined; commit = this.#raw?.take()) {
+      yield this.#pack(commit);
+    }
+    this.#raw = undefined;
+  }
+
+  /** Returns a raw backlog for the next span. */
+  nextRaw(): CheckpointBacklog {
+    return new CheckpointBacklog(this.#raw?.next() ?? new RawRecords());
+  }
+
+  /** Frees the memory of a span that went into snapshot files. */
+  free(): void {
+    this.#raw?.free();
+  }
+
+  has(group: number, key: string): boolean {
+    return (this.rows.get(group)?.store.find(key) ?? NO_RECORD) !== NO_RECORD;
   }
 
   /** Writes the latest changes of these keys to the tables. */
-  write(writer: RowStatements, side: number, keys: readonly string[]): void {
-    const rows = this.rows.get(side) as BacklogRows;
+  write(connected: Connected, group: number, keys: readonly string[]): void {
+    const rows = this.rows.get(group) as BacklogRows;
+    const side = connected.sides.current(group);
     for (const key of keys) {
       const entry = rows.entryAt(rows.store.find(key));
-      if (entry === undefined) writer.remove(side, key);
-      else writer.put(side, key, entry);
+      if (entry === undefined) removeRow(connected, group, key);
+      else connected.tables.writer.put(side, key, entry);
     }
   }
+
+  writeRecords(connected: Connected): void {
+    for (const [group, text] of this.records) putRecord(connected, group, text);
+  }
+
+  #pack(commit: readonly LoggedChange[]): number {
+    let count = 0;
+    for (const { group, forgotten, entries } of commit) {
+      if (forgotten.length + entries.length === 0) continue;
+      const rows = this.#rows.getOrInsertComputed(group, () => new BacklogRows());
+      for (const key of forgotten) rows.remove(key);
+      for (const entry of entries) rows.put(entry);
+      count += forgotten.length + entries.length;
+    }
+    return count;
+  }
+}
+
+function noChanges(): SpanChanges {
+  return { firstSequence: Number.POSITIVE_INFINITY, removals: 0 };
 }
 
 export class BacklogRows {

@@ -8,7 +8,7 @@ import { sortingByWords, sortStepsFor, WORD_BYTES } from "../../entries/store/bu
 import type { BacklogRows, CheckpointBacklog } from "./checkpoint-backlog.ts";
 
 export interface CheckpointStep {
-  readonly side: number;
+  readonly group: number;
   /** The keys to write, in B-tree order. Empty if the step only sorted keys. */
   readonly keys: readonly string[];
   /** This step's share of `checkpointWeight`. */
@@ -27,10 +27,13 @@ const STEP_BYTES = 128 * 1024;
  * checkpoint can skip them.
  */
 const SORT_WEIGHT = 3 / 8;
+/** The same for packing one change of a raw backlog. */
+export const PACK_WEIGHT = 1 / 8;
 
-/** The total work of `checkpointSteps`. */
-export function checkpointWeight({ rows }: CheckpointBacklog): number {
-  return (SORT_WEIGHT + 1) * rows.values().reduce((sum, { store }) => sum + store.size, 0);
+/** The total work of `checkpointSteps`. For a raw backlog, it is an upper bound. */
+export function checkpointWeight(backlog: CheckpointBacklog): number {
+  if (backlog.isRaw) return (PACK_WEIGHT + SORT_WEIGHT + 1) * backlog.added;
+  return (SORT_WEIGHT + 1) * backlog.rows.values().reduce((sum, { store }) => sum + store.size, 0);
 }
 
 /**
@@ -38,10 +41,10 @@ export function checkpointWeight({ rows }: CheckpointBacklog): number {
  * size of the next step.
  */
 export function* checkpointSteps(
-  backlog: CheckpointBacklog,
+  groups: ReadonlyMap<number, BacklogRows>,
   scale = () => 1,
 ): Generator<CheckpointStep> {
-  for (const [side, rows] of backlog.rows) {
+  for (const [group, rows] of groups) {
     const { size, records } = rows.store;
     const numbers = firstNumbers(size);
     const wordOf = (number: number, depth: number) => records.keyWord(number, depth * WORD_BYTES);
@@ -50,13 +53,13 @@ export function* checkpointSteps(
     for (const _ of sortingByWords(numbers, wordOf)) {
       const weight = Math.min(weightLeft, weightPerStep);
       weightLeft -= weight;
-      yield { side, keys: [], weight };
+      yield { group, keys: [], weight };
     }
-    yield { side, keys: [], weight: weightLeft };
+    yield { group, keys: [], weight: weightLeft };
     for (let at = 0; at < size;) {
       const keys = firstKeys(rows, numbers.subarray(at), scale());
       at += keys.length;
-      yield { side, keys, weight: keys.length };
+      yield { group, keys, weight: keys.length };
     }
   }
 }

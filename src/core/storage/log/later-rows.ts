@@ -3,7 +3,7 @@
  * pass all other checks, although its last pages have writes that the log lacks.
  */
 import type { Version } from "../../entries/formats/version.ts";
-import type { Tables } from "../database/tables.ts";
+import type { Connected } from "../database/group-changes.ts";
 import { damageError } from "../disk/disk-error.ts";
 import type { LoggedChange } from "../formats/log-record.ts";
 import { recordFromJson } from "../formats/record-json.ts";
@@ -16,15 +16,14 @@ const GROUP = 0;
  * a consistent directory has no such rows.
  */
 export class LaterRows {
-  #last: { readonly side: number; readonly version: Version } | undefined;
+  #last: Version | undefined;
   #record: string | undefined;
 
   /** Call this with each commit of the log, in order. */
   note(commit: readonly LoggedChange[]): void {
-    for (const { group, side, entries, record } of commit) {
+    for (const { group, entries, record } of commit) {
       if (group !== GROUP) continue;
-      const version = entries.at(-1);
-      if (version !== undefined) this.#last = { side, version };
+      this.#last = entries.at(-1) ?? this.#last;
       this.#record = record ?? this.#record;
     }
   }
@@ -33,10 +32,11 @@ export class LaterRows {
    * Throws StorageError if a row is newer than the log. Must run before the replay, which could
    * overwrite such rows.
    */
-  *checking(tables: Tables, path: string): Generator<undefined> {
+  *checking({ tables, sides }: Connected, path: string): Generator<undefined> {
     const text = this.#record ?? tables.recordOf(GROUP);
-    if (this.#last === undefined || text === undefined) return;
-    const { side, version } = this.#last;
+    const version = this.#last;
+    const side = sides.knownCurrent(GROUP);
+    if (version === undefined || side === undefined || text === undefined) return;
     const { led, promised } = recordFromJson(text);
     if (led !== version.epoch || promised !== led) return;
     if (!(yield* tables.findingRowAfter(side, version))) return;

@@ -49,13 +49,16 @@ const NO_LOG: LogUse = { fileBytes: 0, loggedBytes: 0, recordBytes: 0 };
 export class LogSizing {
   /** The upper limit of `spanBytesMax` and `urgentBytesMax`. 0 disables the log. */
   readonly spanBytesLimit: number;
+  /** Takes the place of `spanBytesLimit` while spans go into snapshot files. */
+  readonly #fileSpanBytesLimit: number;
   readonly #databasePath: string;
   /** The size of a span on a disk with enough space. */
   #usualSpanBytes = SPAN_BYTES_MIN;
   /** The disk space that is left for the log and the WAL, as of the last `measure`. */
   #diskBytes = Number.POSITIVE_INFINITY;
 
-  constructor(databasePath: string, spanBytesLimit = SPAN_BYTES_MAX) {
+  constructor(databasePath: string, spanBytesLimit = SPAN_BYTES_MAX, fileSpanBytesLimit = 0) {
+    this.#fileSpanBytesLimit = fileSpanBytesLimit;
     this.spanBytesLimit = spanBytesLimit;
     this.#databasePath = databasePath;
   }
@@ -81,13 +84,16 @@ export class LogSizing {
   }
 
   /**
-   * Sets the span size for a database of this size. A larger span makes checkpoints cheaper,
-   * because more rows share a page or are overwritten first. A smaller span makes crash recovery
-   * and shutdown faster.
+   * Sets the span size for a database, or for snapshot files, of this size. A larger span makes
+   * checkpoints cheaper, because more rows share a page or are overwritten first. A smaller span
+   * makes crash recovery and shutdown faster.
    */
-  sizeSpan(databaseBytes: number): void {
-    const bytes = Math.max(SPAN_BYTES_MIN, databaseBytes / 2);
-    this.#usualSpanBytes = Math.min(bytes, SPAN_BYTES_MAX, this.spanBytesLimit);
+  sizeSpan(databaseBytes: number, fileBytes?: number): void {
+    const bytes = Math.max(SPAN_BYTES_MIN, (fileBytes ?? databaseBytes) / 2);
+    const forRows = Math.min(bytes, this.spanBytesLimit);
+    // A checkpoint into files costs the same for any span, so it gains more from a larger one.
+    const forFiles = Math.min(2 * forRows, this.#fileSpanBytesLimit);
+    this.#usualSpanBytes = Math.min(fileBytes === undefined ? forRows : forFiles, SPAN_BYTES_MAX);
   }
 
   /** Reads the use of the disk, and fits the limits of the log and the WAL to the space left. */

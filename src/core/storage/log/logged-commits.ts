@@ -16,6 +16,11 @@ import { invariant } from "#base/invariant.ts";
 import { runAtOnce } from "#base/scheduling/time-slice.ts";
 import { NO_ROOM, tolerating } from "#base/tolerate.ts";
 import type { DiskUse } from "../../contracts/interfaces/disk-space.ts";
+import type {
+  CheckpointPlanner,
+  FileCheckpoint,
+} from "../../contracts/interfaces/file-checkpoint.ts";
+import type { Connected } from "../database/group-changes.ts";
 import type { Tables } from "../database/tables.ts";
 import type { Deferral } from "../disk/deferral.ts";
 import { despiteFailingDisk } from "../disk/disk-error.ts";
@@ -42,16 +47,20 @@ const LEAD_MIN = 1 / 32;
 interface LogOptions {
   readonly databasePath: string;
   readonly spanBytesMax: number;
+  readonly fileSpanBytesMax: number;
   readonly deferral: Deferral;
   readonly filesInUse: FilesInUse;
 }
 
 export class LoggedCommits {
+  planner: CheckpointPlanner | undefined;
+  /** Cleared when the node is calm, and set by the next span that fills up. */
+  isSustained = false;
   readonly #databasePath: string;
   readonly #sizing: LogSizing;
   readonly #deferral: Deferral;
   readonly #filesInUse: FilesInUse;
-  #tables: Tables;
+  #connected: Connected;
   /** Created at the first commit. */
   #log: CommitLog | undefined;
   #backlog = new CheckpointBacklog();
@@ -66,12 +75,13 @@ export class LoggedCommits {
   /** Whether a commit has put off its checkpoint work since the last `catchingUp`. */
   #postponed = false;
 
-  constructor(tables: Tables, { databasePath, spanBytesMax, deferral, filesInUse }: LogOptions) {
+  constructor(connected: Connected, options: LogOptions) {
+    const { databasePath, spanBytesMax, fileSpanBytesMax, deferral, filesInUse } = options;
     this.#filesInUse = filesInUse;
     this.#deferral = deferral;
-    this.#tables = tables;
+    this.#connected = connected;
     this.#databasePath = databasePath;
-    this.#sizing = new LogSizing(databasePath, spanBytesMax);
+    this.#sizing = new LogSizing(databasePath, spanBytesMax, fileSpanBytesMax);
   }
 
   /** Returns false if the commit must go to the tables, because the log is unusable. */
@@ -95,7 +105,7 @@ export class LoggedCommits {
       this.#checkpointShare(record.length);
       const { spanBytesMax } = this.#sizing;
       const isFull = log.spanBytes > 0 && log.spanBytes + record.length > spanBytesMax;
-      if (isFull && this.#checkpointing === undefined) this.#turn(log);
+      if (isFull && this.#checkpointing === undefined) this.#turn(log, this.#beginFiles());
     }
     if (!isDeferred) log.reserve(record.length);
     this.#failed = true;
@@ -103,20 +113,45 @@ export class LoggedCommits {
     else log.append(record);
     this.#failed = false;
     this.#appendedBytes += record.length;
-    for (const change of changes) this.#backlog.add(change);
+    this.#backlog.add(changes, record);
+    this.#checkpointing?.writeFiles(record.length);
     return true;
   }
 
   /** Switches to a new connection after a disk failure. Only synced checkpoint steps survived. */
-  switchTables(tables: Tables): void {
-    if (tables === this.#tables) return;
-    this.#tables = tables;
+  switchTables(connected: Connected): void {
+    if (connected === this.#connected) return;
+    this.#connected = connected;
     this.#failed = true;
   }
 
   /** Switches to the connection of a rewritten file, which has everything that the old one had. */
-  continueWith(tables: Tables): void {
-    this.#tables = tables;
+  continueWith(connected: Connected): void {
+    this.#connected = connected;
+  }
+
+  get #tables(): Tables {
+    return this.#connected.tables;
+  }
+
+  /** Whether a span is going into snapshot files, or the current one probably will. */
+  get usesFiles(): boolean {
+    return this.#backlogs.some(({ isRaw }) => isRaw) || this.#checkpointing?.files !== undefined;
+  }
+
+  /** Turns a checkpoint into files into one of rows, or completes it if it is too late for that. */
+  endFiles(): void {
+    const checkpointing = this.#checkpointing;
+    if (checkpointing?.files === undefined) return;
+    if (!checkpointing.isAdopting) {
+      this.#checkpointing = checkpointing.withRows();
+      return;
+    }
+    const failed = this.#failed;
+    this.#failed = true;
+    checkpointing.finishAdoption();
+    this.#checkpointing = undefined;
+    this.#failed = failed;
   }
 
   /** Whether only `transaction` may write to the tables, because the disk has failed. */
@@ -136,12 +171,14 @@ export class LoggedCommits {
   }
 
   get isBehind(): boolean {
-    return this.#checkpointing?.isLagging === true && this.awaitsSync;
+    const checkpointing = this.#checkpointing;
+    if (checkpointing?.isLagging !== true) return false;
+    return this.awaitsSync || (checkpointing.files?.state === "syncing" && !this.failed);
   }
 
   /** Whether the log has a change of this row, which a checkpoint will write to the tables. */
-  has(side: number, key: string): boolean {
-    return this.#backlog.has(side, key) || this.#checkpointing?.backlog.has(side, key) === true;
+  has(group: number, key: string): boolean {
+    return this.#backlog.has(group, key) || this.#checkpointing?.backlog.has(group, key) === true;
   }
 
   /** The total size of all records so far. */
@@ -169,7 +206,7 @@ export class LoggedCommits {
     if (log === undefined) return;
     const isBetweenCheckpoints = () => !this.failed && this.#checkpointing === undefined;
     yield* this.#finishing();
-    if (isBetweenCheckpoints() && !this.#backlog.empty) this.#turn(log);
+    if (isBetweenCheckpoints() && (!this.#backlog.empty || this.usesFiles)) this.#turn(log);
     yield* this.#finishing();
     if (isBetweenCheckpoints()) log.trim();
   }
@@ -182,7 +219,7 @@ export class LoggedCommits {
     const log = this.#log;
     const postponed = this.#postponed;
     this.#postponed = false;
-    if (log === undefined || postponed) return;
+    if (log === undefined || postponed || this.usesFiles) return;
     const isOversized = () => log.spanBytes > this.#sizing.spanBytesMax;
     if (isOversized() || this.#checkpointing?.isOversized) yield* this.#finishing();
     if (!isOversized() || this.failed || this.#checkpointing !== undefined) return;
@@ -210,7 +247,8 @@ export class LoggedCommits {
    * sync is thus always pending, so writers keep waiting until the checkpoint has ended.
    */
   afterSync(): void {
-    while (this.#checkpointing?.isOverdue && !this.failed && !this.awaitsSync) {
+    while (this.#checkpointing?.isOverdue && this.#checkpointing.hasStep) {
+      if (this.failed || this.awaitsSync) return;
       this.#advance(this.#checkpointing, this.#sizing.stepScale, true);
     }
   }
@@ -222,11 +260,11 @@ export class LoggedCommits {
 
   /**
    * Runs `work` in a synced table transaction that first checkpoints the whole log. The checkpoint
-   * skips the rows of `droppedSides`, the sets of entries that `work` discards.
+   * skips the rows of `droppedGroups`, whose entries `work` discards.
    */
-  transaction(work: () => void, droppedSides: readonly number[] = []): void {
+  transaction(work: () => void, droppedGroups: readonly number[] = []): void {
     const log = this.#log;
-    const finishCheckpoint = this.#beginFullCheckpoint(droppedSides);
+    const finishCheckpoint = this.#beginFullCheckpoint(droppedGroups);
     const all = () => {
       if (log !== undefined) {
         finishCheckpoint();
@@ -321,29 +359,42 @@ export class LoggedCommits {
     return log;
   }
 
-  /** Starts a new span, and begins to checkpoint the old one. */
-  #turn(log: CommitLog): void {
+  #beginFiles(): FileCheckpoint | undefined {
+    const { isSustained } = this;
+    this.isSustained = true;
+    const { changes } = this.#backlog;
+    if (changes.size === 0 || this.#sizing.isDiskShort) return undefined;
+    return this.planner?.begin({
+      changes,
+      isSustained,
+      onSynced: () => this.#deferral.syncEnded(),
+    });
+  }
+
+  /** Starts a new span, and begins to checkpoint the old one, into these files or else as rows. */
+  #turn(log: CommitLog, files?: FileCheckpoint): void {
     invariant(
       this.#checkpointing === undefined,
       "a span is checkpointed before its file is reused",
     );
     const { spanBytes } = log;
     const backlog = this.#backlog;
-    this.#sizeSpan();
+    this.#sizeSpan(files?.bytes);
     log.turn();
-    this.#backlog = new CheckpointBacklog();
-    this.#checkpointing = new SpanCheckpoint(backlog, {
+    this.#backlog = files ? backlog.nextRaw() : new CheckpointBacklog();
+    const parts = {
       log,
       later: this.#backlog,
       deferral: this.#deferral,
       spanBytes,
       spanBytesMax: this.#sizing.spanBytesMax,
-      tables: () => this.#tables,
-    });
+      connected: () => this.#connected,
+    };
+    this.#checkpointing = new SpanCheckpoint(backlog, parts, files);
   }
 
-  #sizeSpan(): void {
-    this.#sizing.sizeSpan(this.#tables.bytes);
+  #sizeSpan(fileBytes?: number): void {
+    this.#sizing.sizeSpan(this.#tables.bytes, fileBytes);
     this.measure();
   }
 
@@ -359,10 +410,11 @@ export class LoggedCommits {
    * Does the share of the running checkpoint that the schedule assigns to a record of this size.
    */
   #checkpointShare(recordBytes: number): void {
+    if (this.#checkpointing?.mustUseRows) this.endFiles();
     const checkpointing = this.#checkpointing;
     if (checkpointing === undefined) return;
     const due = checkpointing.schedule(recordBytes);
-    while (this.#checkpointing !== undefined && checkpointing.weightDone <= due) {
+    while (this.#checkpointing === checkpointing && checkpointing.weightDone <= due) {
       if (this.awaitsSync && this.#deferral.isOn()) break;
       this.#advance(checkpointing, this.#sizing.stepScale, false);
       if (this.#sizing.isDiskShort) this.#tables.transactions.checkpointIfFull();
@@ -372,6 +424,8 @@ export class LoggedCommits {
 
   /** Completes the checkpoint in progress, if any, unless a commit does so first or fails. */
   *#finishing(): Generator<undefined> {
+    // Only commits write files, and the caller does not wait for commits.
+    if (!this.failed && this.#checkpointing?.isAdopting === false) this.endFiles();
     const checkpointing = this.#checkpointing;
     if (this.awaitsSync) yield;
     while (checkpointing !== undefined && checkpointing === this.#checkpointing && !this.failed) {
@@ -381,6 +435,10 @@ export class LoggedCommits {
   }
 
   #advance(checkpointing: SpanCheckpoint, scale: number, isBackground: boolean): void {
+    if (!checkpointing.isAdopting && checkpointing.files?.isInPlace() === false) {
+      this.endFiles();
+      return;
+    }
     // Leave `#failed` set if the step throws. The step can't be repeated, so only the full
     // checkpoint in `transaction` can write its rows.
     this.#failed = true;
@@ -401,12 +459,13 @@ export class LoggedCommits {
    * instead. The log is then synced first, because after a crash only a replay of the log can
    * complete the partly written commits.
    */
-  #beginFullCheckpoint(droppedSides: readonly number[] = []): () => void {
+  #beginFullCheckpoint(droppedGroups: readonly number[] = []): () => void {
     const log = this.#log;
     const tables = this.#tables;
+    this.endFiles();
     if (log === undefined || this.checkpointed) return () => {};
     const { freeBytes, dataBytes, uncheckpointedBytes } = this.measure();
-    const rows = this.#loggedRows(droppedSides);
+    const rows = this.#loggedRows(droppedGroups);
     if (!log.hasFailedSync && (this.failed || freeBytes < dataBytes + 2 * uncheckpointedBytes)) {
       this.#failed = true;
       log.syncNow();
@@ -418,20 +477,18 @@ export class LoggedCommits {
     return () => {
       // This writes nothing if the loop above has already consumed `rows`.
       for (const write of rows) write();
-      for (const { records } of this.#backlogs) {
-        for (const [group, text] of records) tables.putRecord(group, text);
-      }
+      for (const backlog of this.#backlogs) backlog.writeRecords(this.#connected);
     };
   }
 
   /** Yields functions that each write a few rows. Together they write each key once. */
-  *#loggedRows(droppedSides: readonly number[]): Generator<() => void> {
+  *#loggedRows(droppedGroups: readonly number[]): Generator<() => void> {
     for (const backlog of this.#backlogs) {
-      const steps = checkpointSteps(backlog.without(droppedSides), () => this.#sizing.stepScale);
-      for (const { side, keys } of steps) {
+      const steps = checkpointSteps(backlog.without(droppedGroups), () => this.#sizing.stepScale);
+      for (const { group, keys } of steps) {
         const isLast = backlog === this.#backlog;
-        const due = isLast ? keys : keys.filter((key) => !this.#backlog.has(side, key));
-        if (due.length > 0) yield () => backlog.write(this.#tables.writer, side, due);
+        const due = isLast ? keys : keys.filter((key) => !this.#backlog.has(group, key));
+        if (due.length > 0) yield () => backlog.write(this.#connected, group, due);
       }
     }
   }

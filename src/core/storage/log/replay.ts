@@ -3,7 +3,7 @@
  * replay takes effect only once its final transaction is synced, so it may be interrupted anywhere.
  */
 import { invariant } from "#base/invariant.ts";
-import type { Tables } from "../database/tables.ts";
+import type { Connected } from "../database/group-changes.ts";
 import type { LoggedChange, ReadEntry } from "../formats/log-record.ts";
 import { CheckpointBacklog } from "./checkpoint-backlog.ts";
 import { checkpointSteps } from "./checkpoint-steps.ts";
@@ -13,7 +13,7 @@ import { LogSizing } from "./log-sizing.ts";
 import { readLog } from "./read-log.ts";
 
 export class Replay {
-  readonly #tables: Tables;
+  readonly #connected: Connected;
   readonly #databasePath: string;
   readonly #earlierCommits = new CheckpointBacklog();
   /**
@@ -23,43 +23,44 @@ export class Replay {
    */
   readonly #lastCommit = new CheckpointBacklog();
 
-  constructor(tables: Tables, databasePath: string) {
-    this.#tables = tables;
+  constructor(connected: Connected, databasePath: string) {
+    this.#connected = connected;
     this.#databasePath = databasePath;
   }
 
   /** Reads and checks the log, and leaves the tables as they are. Throws like `readLog`. */
   *reading(isSingle: boolean, readOldEntry?: ReadEntry): Generator<undefined> {
-    const tables = this.#tables;
+    const { tables } = this.#connected;
     const start = tables.log;
     if (start === undefined) return;
     const need = tables.transactions.stamp.log;
     const laterRows = isSingle && need.salt === start.salt ? new LaterRows() : undefined;
     let last: readonly LoggedChange[] = [];
     for (const commit of readLog(this.#databasePath, start, need, readOldEntry)) {
-      for (const change of last) this.#earlierCommits.add(change);
+      this.#earlierCommits.add(last);
       last = commit;
       laterRows?.note(commit);
       yield;
     }
-    for (const change of last) this.#lastCommit.add(change);
-    if (laterRows !== undefined) yield* laterRows.checking(tables, this.#databasePath);
+    this.#lastCommit.add(last);
+    if (laterRows !== undefined) yield* laterRows.checking(this.#connected, this.#databasePath);
   }
 
   /** The record that a group will have after the replay. Call it after `reading`. */
   recordOf(group: number): string | undefined {
     const logged = this.#lastCommit.records.get(group) ?? this.#earlierCommits.records.get(group);
-    return logged ?? this.#tables.recordOf(group);
+    return logged ?? this.#connected.tables.recordOf(group);
   }
 
   /** Writes what `reading` has found, and removes the log. */
   *writing(): Generator<undefined> {
-    const tables = this.#tables;
+    const { tables } = this.#connected;
     if (tables.log !== undefined) {
       const sizing = new LogSizing(this.#databasePath);
       sizing.measure(tables);
-      for (const { side, keys } of checkpointSteps(this.#earlierCommits, () => sizing.stepScale)) {
-        const some = () => this.#earlierCommits.write(tables.writer, side, keys);
+      const earlier = this.#earlierCommits;
+      for (const { group, keys } of checkpointSteps(earlier.rows, () => sizing.stepScale)) {
+        const some = () => earlier.write(this.#connected, group, keys);
         if (keys.length > 0) tables.transaction(some, { synced: false });
         yield;
       }
@@ -70,12 +71,12 @@ export class Replay {
   }
 
   #finish(): void {
-    const tables = this.#tables;
-    for (const [group, text] of this.#earlierCommits.records) tables.putRecord(group, text);
-    for (const { side, keys } of checkpointSteps(this.#lastCommit)) {
-      this.#lastCommit.write(tables.writer, side, keys);
+    const connected = this.#connected;
+    this.#earlierCommits.writeRecords(connected);
+    for (const { group, keys } of checkpointSteps(this.#lastCommit.rows)) {
+      this.#lastCommit.write(connected, group, keys);
     }
-    for (const [group, text] of this.#lastCommit.records) tables.putRecord(group, text);
-    tables.log = undefined;
+    this.#lastCommit.writeRecords(connected);
+    connected.tables.log = undefined;
   }
 }

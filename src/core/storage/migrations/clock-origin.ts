@@ -19,8 +19,8 @@ import { QUORUM_KEY, quorumOf } from "../../entries/group/quorum-entry.ts";
 import { isInternal } from "../../entries/keys/internal-keys.ts";
 import { DamagedRow } from "../disk/disk-error.ts";
 import { recordFromJson, recordToJson } from "../formats/record-json.ts";
+import { readSnapshotFile } from "../snapshots/file-format.ts";
 import { snapshotDirectory } from "../snapshots/snapshot-directory.ts";
-import { readSnapshotFile } from "../snapshots/snapshot-files.ts";
 import { bytesOf, type OldFile, portionsOf, STEP_BYTES, type Steps } from "./steps.ts";
 
 /** The only group of a single node. */

@@ -9,12 +9,12 @@ import { closeUnchanged, type DatabaseOptions, openDatabase } from "../database/
 import { Sides } from "../database/sides.ts";
 import { Tables } from "../database/tables.ts";
 import { DiskFull, toStorageError } from "../disk/disk-error.ts";
-import { recordFromJson } from "../formats/record-json.ts";
-import { NODE_SCHEMA, setVersion, versionOf } from "../formats/schema.ts";
+import { filesIn } from "../formats/record-json.ts";
+import { NODE_SCHEMA, SIDES_TABLE, setVersion, versionOf } from "../formats/schema.ts";
 import { LogSizing } from "../log/log-sizing.ts";
 import { Replay } from "../log/replay.ts";
+import { readSnapshotFile } from "../snapshots/file-format.ts";
 import { snapshotDirectory } from "../snapshots/snapshot-directory.ts";
-import { readSnapshotFile } from "../snapshots/snapshot-files.ts";
 import {
   beginShift,
   measuringShift,
@@ -22,7 +22,7 @@ import {
   type OldClock,
   shifting,
 } from "./clock-origin.ts";
-import { hasBodies, unsealing, verifyingSealedRows } from "./sealed-rows.ts";
+import { hasBodies, hasSealedRows, unsealing, verifyingSealedRows } from "./sealed-rows.ts";
 import { readSealedEntry } from "./sealed-value.ts";
 import { bytesOf, type OldFile, portionsOf, type Steps } from "./steps.ts";
 
@@ -30,7 +30,7 @@ import { bytesOf, type OldFile, portionsOf, type Steps } from "./steps.ts";
  * The version of a file in which only some times are shifted (clock-origin.ts). It is far above the
  * real versions, so that every release that can't complete the shift refuses the file.
  */
-export const SHIFTING_VERSION = 1_009;
+export const SHIFTING_VERSION = 1_010;
 /** The place of `user_version` in the header of SQLite's file. */
 const VERSION_FIELD = { position: 60, length: 4 };
 
@@ -60,7 +60,7 @@ export function* migrating(path: string, options: MigrationOptions): Steps<boole
     options.logger?.info("storage.migrating", { from, to });
     const tables = new Tables(database, options);
     const file = { database, tables, sides: new Sides(database, tables) };
-    const replay = new Replay(tables, path);
+    const replay = new Replay(file, path);
     if (from < to) growthBytes = yield* verifying(file, replay, options);
     close = () => tables.transactions.close();
     removeImage(path);
@@ -95,9 +95,8 @@ function* verifying(
 ): Steps<number> {
   const { database, tables, sides } = file;
   yield* replay.reading(isSingle && hasBodies(database), readSealedEntry);
-  const named = replay.recordOf(FILES_GROUP);
   const directory = snapshotDirectory(dirname(database.filename));
-  for (const snapshot of (named && recordFromJson(named).files) || []) {
+  for (const snapshot of filesIn(replay.recordOf(FILES_GROUP))) {
     yield* portionsOf(readSnapshotFile(snapshot, directory)).map(bytesOf);
   }
   yield* tables.records().map(({ text }) => text.length);
@@ -105,18 +104,21 @@ function* verifying(
     sides.checkEntries();
     for (const side of sides.kept) yield* portionsOf(tables.rows.entries(side)).map(bytesOf);
   }
-  return yield* verifyingSealedRows(file);
+  return hasSealedRows(database) ? yield* verifyingSealedRows(file) : 0;
 }
 
 /** Until its last transaction, the file is a valid one of an earlier version. */
 function* converting(file: OldFile, replay: Replay, { unixClock }: MigrationOptions): Steps {
-  const { database, tables } = file;
-  yield* unsealing(file);
+  const { database, tables, sides } = file;
+  if (hasSealedRows(database)) yield* unsealing(file);
   yield* replay.writing();
   const shiftMs = unixClock === undefined ? 0 : yield* measuringShift(file, unixClock);
   if (shiftMs > 0) yield* mergingSnapshot(file);
   const leaveOldFormat = () => {
-    database.run("DROP TABLE sealed_entries");
+    database.run("DROP TABLE IF EXISTS sealed_entries");
+    database.run(`ALTER TABLE sides RENAME TO old_sides; ${SIDES_TABLE}`);
+    database.run("INSERT INTO sides SELECT * FROM old_sides; DROP TABLE old_sides");
+    for (const { group } of filesIn(tables.recordOf(FILES_GROUP))) sides.keepRemovals(group);
     if (shiftMs > 0) beginShift(database, shiftMs);
     setVersion(database, shiftMs > 0 ? SHIFTING_VERSION : NODE_SCHEMA.version);
   };

@@ -27,6 +27,10 @@ export function hasBodies(database: Database): boolean {
   return versionOf(database) >= BOTH_TABLES.first;
 }
 
+export function hasSealedRows(database: Database): boolean {
+  return versionOf(database) <= BOTH_TABLES.last;
+}
+
 /**
  * Verifies the sealed rows, except those of abandoned or replaced snapshots. Returns an upper bound
  * on the bytes by which their conversion grows the file, whose new index repeats each key.

@@ -1,7 +1,8 @@
 /**
  * The *image*: a dump of a node's in-memory replicas, which a clean stop leaves beside the database
  * to speed up the next start; see DESIGN.md. The directory must be locked and the database closed.
- * Nothing is synced, because an image counts only if it is whole and has the hash of the database.
+ * Nothing is synced, because an image counts only if it is whole and has the hash of the database
+ * and its snapshot files.
  */
 
 import { closeSync, openSync, readSync } from "node:fs";
@@ -10,7 +11,7 @@ import { modeLike } from "#base/files/private.ts";
 import { named } from "#base/text/terms.ts";
 import { isPresent } from "#base/tolerate.ts";
 import { Replica } from "../../entries/replica.ts";
-import { imagePathOf, logPathsOf, removeImage } from "../database/data-directory.ts";
+import { imagePathOf, logPathsOf, removeImage, snapshotsIn } from "../database/data-directory.ts";
 import { walBytes } from "../database/wal.ts";
 import { ampleBytesIn } from "../disk/volume.ts";
 import { FRAME_BYTES, FrameReader, FrameWriter, NoImage } from "./image-stream.ts";
@@ -89,17 +90,24 @@ export function* readImage(context: ImageContext): Generator<undefined, Image> {
   }
 }
 
-/** Reads the whole file, because neither its size nor its time would reveal damage. */
+/** Reads the whole files, because neither their sizes nor their times would reveal damage. */
 function* hashDatabase(path: string): Generator<undefined, number> {
   if (walBytes(path) > 0 || [`${path}-journal`, ...logPathsOf(path)].some(isPresent)) {
     throw new NoImage("The database was not closed cleanly.");
   }
+  let hash = 0n;
+  for (const file of [path, ...snapshotsIn(dirname(path)).sort()])
+    hash = yield* hashFile(file, hash);
+  return Number(hash);
+}
+
+function* hashFile(path: string, seed: bigint): Generator<undefined, bigint> {
   const handle = openSync(path, "r");
   try {
     const chunk = Buffer.alloc(FRAME_BYTES);
-    for (let hash = 0n; ; yield) {
+    for (let hash = seed; ; yield) {
       const length = readSync(handle, chunk, 0, chunk.length, null);
-      if (length === 0) return Number(hash);
+      if (length === 0) return hash;
       hash = Bun.hash.wyhash(chunk.subarray(0, length), hash);
     }
   } finally {

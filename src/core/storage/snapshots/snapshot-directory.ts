@@ -13,6 +13,7 @@ import { damageError, despiteFailingDisk, toStorageError } from "../disk/disk-er
 import { withAdvice } from "../disk/refused-access.ts";
 import { mismatchUnlessTorn } from "../disk/torn-mark.ts";
 import { ampleBytesIn } from "../disk/volume.ts";
+import { GrowingDiskFile } from "./growing-file.ts";
 
 export function snapshotPathOf(directory: string, name: string): string {
   return join(directory, SNAPSHOT_PREFIX + name);
@@ -29,6 +30,8 @@ interface Owner {
 export function snapshotDirectory(directory: string, owner?: Owner): Directory {
   const databasePath = join(directory, DATABASE_FILE);
   const pathOf = (name: string) => snapshotPathOf(directory, name);
+  /** The files that could not be removed during a loss. The next removal includes them. */
+  const unwanted = new Set<string>();
 
   function fail(error: unknown): void {
     if (owner === undefined) throw toStorageError(error, databasePath);
@@ -69,12 +72,19 @@ export function snapshotDirectory(directory: string, owner?: Owner): Directory {
       return paths.map((path) => path.slice(pathOf("").length));
     },
     remove(name) {
-      if (!owner?.findLoss()) despiteFailingDisk(() => discard(pathOf(name)), fail);
+      unwanted.add(name);
+      if (owner?.findLoss()) return;
+      for (const each of unwanted) {
+        unwanted.delete(each);
+        despiteFailingDisk(() => discard(pathOf(each)), fail);
+      }
     },
     spareBytes: () => despiteFailingDisk(() => ampleBytesIn(directory), fail) ?? 0,
     write(name, { position, parts, synced }) {
       const loss = owner?.findLoss();
       if (loss) throw loss;
+      // The retry of a commit uses the same names.
+      unwanted.delete(name);
       withFile(name, constants.O_RDWR | (position === 0 ? constants.O_CREAT : 0), (handle) => {
         let at = position;
         for (const part of parts) {
@@ -84,6 +94,11 @@ export function snapshotDirectory(directory: string, owner?: Owner): Directory {
         if (synced) syncFile(handle);
         if (synced && position === 0) syncDirectory(directory);
       });
+    },
+    create(name) {
+      const loss = owner?.findLoss();
+      if (loss) throw loss;
+      return new GrowingDiskFile(pathOf(name), databasePath);
     },
     read(name, position, length) {
       const bytes = Buffer.allocUnsafeSlow(length);

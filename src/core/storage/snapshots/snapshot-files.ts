@@ -4,13 +4,19 @@
  * A failed commit may have reached the disk. Its retry must begin with the same changes, as the
  * journal's does, so that it writes the same bytes to the same places.
  */
-import { crc32 } from "node:zlib";
+import { invariant } from "#base/invariant.ts";
 import { size } from "#base/text/words.ts";
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
-import { type DiskSpace, ROW_SPACE } from "../../contracts/interfaces/disk-space.ts";
+import { ROW_SPACE } from "../../contracts/interfaces/disk-space.ts";
+import type {
+  FileCheckpoint,
+  LoggedSpan,
+  Naming,
+} from "../../contracts/interfaces/file-checkpoint.ts";
 import {
   type Directory,
   FILES_GROUP,
+  type FileCheckpoints,
   type GroupChange,
   type RowStorage,
   type SnapshotFiles,
@@ -20,14 +26,19 @@ import {
 } from "../../contracts/interfaces/storage.ts";
 import { emptyRecord, type SnapshotFile } from "../../contracts/protocol/group-record.ts";
 import type { Entry } from "../../entries/formats/entry.ts";
-import { entriesIn, toBlock } from "../../entries/formats/entry-block.ts";
+import type { Replica } from "../../entries/replica.ts";
+import { FileSpace } from "../space/file-space.ts";
+import { CheckpointChoice, type CheckpointCosts } from "./checkpoint-choice.ts";
+import { bytesOf, CheckpointFiles } from "./checkpoint-files.ts";
+import { checkLengths, emptyFile, isLost, readSnapshotFile, withBlocks } from "./file-format.ts";
 
-const HEADER_BYTES = 8;
-/** Blocks are padded to this size, so that an append never rewrites a sector that is synced. */
-const SECTOR_BYTES = 512;
-
-const paddedLength = (blockBytes: number) =>
-  SECTOR_BYTES * Math.ceil((HEADER_BYTES + blockBytes) / SECTOR_BYTES);
+export interface FileOptions {
+  /** How many copies of the data one save writes to the same disk. Checkpoints leave that room. */
+  readonly savedCopies?: number | undefined;
+  /** This and `blockBytes` let tests reach checkpoints into files with little data. */
+  readonly costs?: CheckpointCosts;
+  readonly blockBytes?: number;
+}
 
 /** Snapshot files by group. */
 type Files = Map<number, SnapshotFile>;
@@ -36,17 +47,28 @@ export class StorageWithFiles implements Storage, SnapshotFiles {
   readonly durable = true;
   readonly files: SnapshotFiles = this;
   readonly directory: Directory;
-  readonly space: DiskSpace | undefined;
+  readonly space: FileSpace | undefined;
+  readonly checkpoints: FileCheckpoints | undefined;
+  replicaOf: (group: number) => Replica | undefined = () => undefined;
   adopted: Files = new Map();
   readonly #rows: RowStorage;
   #staged: Files = new Map();
   #lastNumber = 0;
-  /** The position of each file's last block, whose header has the checksum of the whole file. */
-  readonly #lastBlocks = new WeakMap<SnapshotFile, number>();
+  readonly #choice: CheckpointChoice;
+  readonly #blockBytes: number | undefined;
+  readonly #savedCopies: number;
+  /** Whether a commit that changes the files has begun, and has not succeeded yet. */
+  #isChanging = false;
 
-  constructor(rows: RowStorage, directory: Directory) {
+  constructor(rows: RowStorage, directory: Directory, options: FileOptions = {}) {
+    const { costs, blockBytes, savedCopies = 0 } = options;
     this.#rows = rows;
-    this.space = rows.space;
+    this.#choice = new CheckpointChoice(costs);
+    this.#blockBytes = blockBytes;
+    this.#savedCopies = savedCopies;
+    if (INJECTED_BUG !== "released-in-checkpoint") this.checkpoints = rows.fileCheckpoints;
+    rows.fileCheckpoints?.planWith({ begin: (span) => this.#checkpoint(span) });
+    this.space = rows.space && new FileSpace(rows.space, () => this.adopted.values());
     const owedBytes = () =>
       ROW_SPACE * this.adopted.values().reduce((sum, it) => sum + it.bytes, 0);
     this.directory = { ...directory, spareBytes: () => directory.spareBytes() - owedBytes() };
@@ -61,7 +83,8 @@ export class StorageWithFiles implements Storage, SnapshotFiles {
     this.#removeUnused(this.directory.list());
     return groups.flatMap((stored) => {
       const file = this.adopted.get(stored.group);
-      return stored.group === FILES_GROUP ? [] : { ...stored, file: file && this.#read(file) };
+      if (stored.group === FILES_GROUP) return [];
+      return { ...stored, file: file && readSnapshotFile(file, this.directory) };
     });
   }
 
@@ -72,12 +95,14 @@ export class StorageWithFiles implements Storage, SnapshotFiles {
 
   staged(group: number): Iterable<Entry> {
     const file = this.#staged.get(group);
-    return file === undefined ? this.#rows.staged(group) : this.#read(file);
+    return file === undefined ? this.#rows.staged(group) : readSnapshotFile(file, this.directory);
   }
 
   writeRows(group: number, entries: readonly Entry[]): void {
     try {
       this.#rows.writeRows(group, entries);
+      const file = this.adopted.get(group);
+      if (file) this.space?.noteMerged(file, entries);
     } catch (error) {
       const lackingBytes = -this.directory.spareBytes();
       if (!(error instanceof StorageError) || lackingBytes <= 0) throw error;
@@ -94,77 +119,101 @@ export class StorageWithFiles implements Storage, SnapshotFiles {
   }
 
   release({ group, name }: SnapshotFile): void {
+    this.checkpoints?.end();
+    invariant(this.adopted.get(group)?.name === name, "only the current file is released");
     const adopted = new Map([...this.adopted].filter(([other]) => other !== group));
     // Sync the rows before the record stops naming the file, and sync that record before the file
     // is removed.
     this.#rows.sync?.();
-    this.#rows.commit([naming(adopted)]);
+    this.#change([naming(adopted)]);
     this.adopted = adopted;
     this.#rows.sync?.();
     this.directory.remove(name);
   }
 
-  /**
-   * Returns the name of an adopted file that a restart would miss or refuse. A faithful copy is as
-   * good as the original, because these files are opened for each access. Throws StorageError if
-   * a file can't be read.
-   */
+  /** Returns the name of an adopted file that a restart would miss or refuse; see `isLost`. */
   findLost(): string | undefined {
-    return this.adopted.values().find((file) => this.#isLost(file))?.name;
-  }
-
-  #isLost(file: SnapshotFile): boolean {
-    const position = this.#lastBlocks.get(file);
-    try {
-      checkLengths([file], this.directory);
-      if (position === undefined) return false;
-      const header = Buffer.from(this.directory.read(file.name, position, HEADER_BYTES));
-      return header.readUInt32LE(0) !== file.checksum;
-    } catch (error) {
-      if (error instanceof StorageError && error.damage !== undefined) return true;
-      throw error;
-    }
+    return this.adopted.values().find((file) => isLost(file, this.directory))?.name;
   }
 
   close(): void {
     this.#rows.close();
   }
 
-  readonly #touchesFile = ({ group, blocks, adopt, forgotten }: GroupChange) =>
-    blocks?.length ||
-    this.#staged.has(group) ||
-    ((adopt || forgotten?.length) && this.adopted.has(group));
+  readonly #touchesFile = ({ group, blocks, adopt }: GroupChange) =>
+    blocks?.length || adopt || this.#staged.has(group);
+
+  /** Begins to checkpoint a span into files, if that is possible and cheaper than rows. */
+  #checkpoint({ changes, isSustained, onSynced }: LoggedSpan): FileCheckpoint | undefined {
+    if (!isSustained) this.#choice.reset();
+    if (this.#isChanging || this.#staged.size > 0) return undefined;
+    const groups = [...changes].flatMap(([group, changes]) => {
+      const replica = this.replicaOf(group);
+      return replica ? { group, replica, changes, hasFile: this.adopted.has(group) } : [];
+    });
+    if (groups.length < changes.size || !this.#choice.prefersFiles(groups)) return undefined;
+    // The spare space already leaves room for the rows of the files that these replace.
+    const replaced = groups.reduce((sum, it) => sum + (this.adopted.get(it.group)?.bytes ?? 0), 0);
+    const rowBytes = ROW_SPACE * Math.max(0, bytesOf(groups) - replaced);
+    const keptBytes = rowBytes + this.#savedCopies * bytesOf(groups);
+    const hasRoom = (bytes: number) => this.directory.spareBytes() >= bytes + keptBytes;
+    if (!hasRoom(bytesOf(groups))) return undefined;
+    const withFiles = (files: readonly SnapshotFile[]): Files =>
+      new Map([...this.adopted, ...files.map((file) => [file.group, file] as const)]);
+    return new CheckpointFiles({
+      sources: groups.map(({ group, replica }) => {
+        return { file: emptyFile(group, ++this.#lastNumber), replica };
+      }),
+      directory: this.directory,
+      blockBytes: this.#blockBytes,
+      replicaOf: this.replicaOf,
+      hasRoom,
+      onSynced,
+      naming: (files) => naming(withFiles(files)),
+      adopted: (files) => {
+        const names = this.#usedNames;
+        this.adopted = withFiles(files);
+        for (const file of files) this.space?.keepRoomFor(file);
+        this.#removeUnused(names);
+      },
+    });
+  }
+
+  /** Commits without a checkpoint into files, which would name the files as they were before. */
+  #change(changes: readonly GroupChange[]): void {
+    this.#isChanging = true;
+    this.#rows.commit(changes);
+    this.#isChanging = false;
+  }
 
   /**
    * Commits changes that involve snapshot files. It works on copies of the maps of files, so that a
    * failure changes no state that the retry needs.
    */
   #commitWithFiles(changes: readonly GroupChange[]): void {
+    if (INJECTED_BUG !== "checkpoint-survives") this.checkpoints?.end();
     const abandoned = this.#abandon(changes);
     const staged = new Map(this.#staged);
     const adopted = new Map(this.adopted);
     const names = this.#usedNames;
     let number = this.#lastNumber;
     for (const change of changes) {
-      const { group, clearIncoming, blocks = [], adopt, forgotten = [] } = change;
+      const { group, clearIncoming, blocks = [], adopt } = change;
       if (clearIncoming) staged.delete(group);
       if (blocks.length > 0) {
-        const file = staged.get(group) ?? { group, name: `${++number}`, bytes: 0, checksum: 0 };
+        const file = staged.get(group) ?? emptyFile(group, ++number);
         names.add(file.name);
         if (abandoned.has(change)) this.directory.remove(file.name);
         staged.set(group, abandoned.has(change) ? file : this.#append(file, blocks));
       }
-      let live = (adopt ? staged : adopted).get(group);
+      const live = (adopt ? staged : adopted).get(group);
       if (adopt) staged.delete(group);
-      if (live !== undefined && forgotten.length > 0 && INJECTED_BUG !== "file-revives") {
-        const removals = forgotten.map((key) => ({ key, value: undefined, epoch: 0, sequence: 0 }));
-        live = this.#append(live, [toBlock(removals)]);
-      }
       if (live === undefined) adopted.delete(group);
       else adopted.set(group, live);
     }
     const differs = changes.some(({ group }) => adopted.get(group) !== this.adopted.get(group));
-    this.#rows.commit(differs ? [...changes, naming(adopted)] : changes);
+    // Name the files first, so that the rows keep the removals of this commit too.
+    this.#change(differs ? [naming(adopted), ...changes] : changes);
     this.#staged = staged;
     this.adopted = adopted;
     this.#lastNumber = number;
@@ -198,60 +247,13 @@ export class StorageWithFiles implements Storage, SnapshotFiles {
   }
 
   #append(file: SnapshotFile, blocks: readonly Uint8Array[]): SnapshotFile {
-    let { bytes, checksum } = file;
-    let lastBlock = bytes;
-    const parts = blocks.flatMap((block) => {
-      lastBlock = bytes;
-      const header = Buffer.alloc(HEADER_BYTES);
-      checksum = crc32(block, checksum);
-      header.writeUInt32LE(block.length, header.writeUInt32LE(checksum));
-      const length = paddedLength(block.length);
-      bytes += length;
-      return [header, block, new Uint8Array(length - HEADER_BYTES - block.length)];
-    });
+    const { parts, longer } = withBlocks(file, blocks);
     const synced = INJECTED_BUG !== "file-unsynced";
     this.directory.write(file.name, { position: file.bytes, parts, synced });
-    const longer = { ...file, bytes, checksum };
-    this.#lastBlocks.set(longer, lastBlock);
     return longer;
   }
-
-  *#read(file: SnapshotFile): Generator<Entry> {
-    this.#lastBlocks.set(file, yield* readSnapshotFile(file, this.directory));
-  }
 }
 
-/** Verifies and yields the entries of a file. Returns the position of its last block. */
-export function* readSnapshotFile(
-  file: SnapshotFile,
-  directory: Directory,
-): Generator<Entry, number> {
-  const { name, bytes, checksum: last } = file;
-  let checksum = 0;
-  let lastBlock = 0;
-  for (let at = 0; at < bytes;) {
-    const header = Buffer.from(directory.read(name, at, HEADER_BYTES));
-    const length = header.readUInt32LE(4);
-    if (at + paddedLength(length) > bytes) throw directory.damaged(name);
-    const block = directory.read(name, at + HEADER_BYTES, length);
-    checksum = crc32(block, checksum);
-    if (checksum !== header.readUInt32LE(0)) throw directory.damaged(name);
-    yield* entriesIn(block);
-    lastBlock = at;
-    at += paddedLength(length);
-  }
-  if (checksum !== last) throw directory.damaged(name);
-  return lastBlock;
-}
-
-/**
- * Throws if one of these files is missing or truncated. Call it before removing unused files,
- * because the operator may need an unused file to repair such damage.
- */
-export function checkLengths(files: readonly SnapshotFile[], directory: Directory): void {
-  for (const { name, bytes } of files) directory.read(name, bytes - 1, 1);
-}
-
-function naming(files: Files): GroupChange {
+function naming(files: Files): Naming {
   return { group: FILES_GROUP, record: { ...emptyRecord(""), files: [...files.values()] } };
 }

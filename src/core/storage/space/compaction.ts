@@ -29,6 +29,11 @@ export interface CompactionLimits {
 const LIMITS: CompactionLimits = { keptBytes: MIB, gainBytes: 2 * MIB };
 /** A node is quiet if it has logged less than this since the last pass. */
 const QUIET_BYTES = 64 * 1024;
+/**
+ * A node is calm after this many quiet passes in a row. It then leaves snapshot files for rows,
+ * which is too much work for each short pause of the load.
+ */
+const CALM_PASSES = 15;
 /** A file is rewritten at this multiple of its expected size, which bounds the extra writes. */
 const OVERSIZED = 2;
 /**
@@ -62,6 +67,7 @@ export class Compaction {
   #bytesPerLiveByte = 1;
   #appendedBytes = 0;
   #passesToSkip = 0;
+  #quietPasses = 0;
 
   constructor(parts: CompactionParts) {
     this.#parts = parts;
@@ -75,9 +81,13 @@ export class Compaction {
     this.#appendedBytes = logged.appendedBytes;
     this.#passesToSkip -= 1;
     const mustRewrite = this.#passesToSkip <= 0 && this.#rewrittenBytes(liveBytes) !== undefined;
-    const mustShrink = isQuiet && logged.fileBytes > keptBytes;
+    this.#quietPasses = isQuiet ? this.#quietPasses + 1 : 0;
+    const isCalm = this.#quietPasses >= CALM_PASSES;
+    if (isCalm) logged.isSustained = false;
+    const { usesFiles } = logged;
+    const mustShrink = usesFiles ? isCalm : isQuiet && logged.fileBytes > keptBytes;
     // Before a rewrite, checkpoint the whole log, because it may still hold the deletes.
-    if (mustRewrite || mustShrink) yield* logged.emptying();
+    if ((mustRewrite && !usesFiles) || mustShrink) yield* logged.emptying();
     else yield* logged.catchingUp();
     const result = mustRewrite ? yield* this.#rewriteIfRoom(liveBytes) : undefined;
     yield* this.#sweeping();
@@ -105,6 +115,9 @@ export class Compaction {
     const usedBytes = bytes - freeBytes;
     const exceeds = (packedBytes: number, factor: number) =>
       bytes >= factor * packedBytes && bytes - packedBytes >= this.#limits.gainBytes;
+    // Snapshot files have replaced all rows, and deleting those one by one would cost far more.
+    const hasNoRows = sides.dirty && sides.kept.every((side) => tables.rows.isEmpty(side));
+    if (hasNoRows && this.#parts.logged.usesFiles && exceeds(0, OVERSIZED)) return 0;
     // Scattered deletes leave pages half empty rather than free, which only `liveBytes` reveals.
     // It does not include a snapshot that is staged only on disk.
     if (liveBytes !== undefined && !sides.staging) {
@@ -173,12 +186,7 @@ export class Compaction {
    */
   #sweep(): void {
     const { tables, sides } = this.#parts.connected();
-    try {
-      tables.transaction(() => sides.sweep(SWEPT_AT_ONCE), { synced: false, isBackground: true });
-    } catch (error) {
-      sides.forget();
-      throw error;
-    }
+    tables.transaction(() => sides.sweep(SWEPT_AT_ONCE), { synced: false, isBackground: true });
   }
 }
 

@@ -10,11 +10,11 @@ import { imagePathOf, snapshotsIn, unfinishedPathOf } from "../database/data-dir
 import { openDatabase } from "../database/database.ts";
 import { Tables } from "../database/tables.ts";
 import { despiteFailingDisk } from "../disk/disk-error.ts";
-import { recordFromJson } from "../formats/record-json.ts";
+import { filesIn } from "../formats/record-json.ts";
 import { readLog } from "../log/read-log.ts";
+import { checkLengths } from "../snapshots/file-format.ts";
 import { snapshotDirectory, snapshotPathOf } from "../snapshots/snapshot-directory.ts";
-import { checkLengths } from "../snapshots/snapshot-files.ts";
-import { asidePathsOf, hasStrayFiles } from "./stray-files.ts";
+import { asidePathsOf, hasStrayFiles, straySnapshots } from "./stray-files.ts";
 
 /**
  * Removes temporary files if the disk is nearly full. The directory must be locked. If the data
@@ -39,9 +39,9 @@ function unnamedSnapshots(databasePath: string): string[] {
   const directory = dirname(databasePath);
   const paths = snapshotsIn(directory);
   if (paths.length === 0 || hasStrayFiles(databasePath)) return [];
+  if (straySnapshots(databasePath).length > 0) return [];
   using database = openDatabase(databasePath, { checked: true });
   const tables = new Tables(database);
-  const filesIn = (record: string | undefined) => (record && recordFromJson(record).files) || [];
   // A commit that adopts a snapshot bypasses the log, so the tables already name every file that
   // can be in use after a replay.
   const named = filesIn(tables.recordOf(FILES_GROUP));

@@ -10,20 +10,25 @@ import { dirname } from "node:path";
 import { pathToFileURL } from "node:url";
 import { attempt } from "#base/attempt.ts";
 import { FLUSHES_DRIVE, syncDirectory } from "#base/files/drive.ts";
-import { isPresent } from "#base/tolerate.ts";
+import { isPresent, statIfPresent } from "#base/tolerate.ts";
+import { FILES_GROUP } from "../../contracts/interfaces/storage.ts";
+import type { SnapshotFile } from "../../contracts/protocol/group-record.ts";
+import type { Entry } from "../../entries/formats/entry.ts";
 import { QUORUM_KEY, quorumOf } from "../../entries/group/quorum-entry.ts";
-import { logPathsOf, readPart } from "../database/data-directory.ts";
+import { logPathsOf, readPart, snapshotsIn } from "../database/data-directory.ts";
 import type { DirectoryOptions } from "../database/database.ts";
 import { EntryTable } from "../database/entry-table.ts";
 import { walOf } from "../database/wal.ts";
 import { scanWal, type WalScan } from "../database/wal-scan.ts";
 import { DamagedRow, damageError, RECOVERY_ADVICE, unlessDamaged } from "../disk/disk-error.ts";
 import { markTorn, mismatchUnlessTorn } from "../disk/torn-mark.ts";
-import { recordFromJson } from "../formats/record-json.ts";
+import { filesIn, recordFromJson } from "../formats/record-json.ts";
 import { readPragma } from "../formats/schema.ts";
 import { hasTable, NO_STAMP, readStamp, type Stamp, stampInPage } from "../formats/stamp.ts";
 import { stampedSalts } from "../log/read-log.ts";
 import { hasBodies } from "../migrations/sealed-rows.ts";
+import { checkLengths, readSnapshotFile } from "../snapshots/file-format.ts";
+import { snapshotDirectory, snapshotPathOf } from "../snapshots/snapshot-directory.ts";
 
 /**
  * The files that a running node has beside its database. The WAL is moved last, so that after an
@@ -42,18 +47,42 @@ export function setStrayFilesAside(
   path: string,
   { schema, onStrayFiles }: Pick<DirectoryOptions, "schema" | "onStrayFiles">,
 ): void {
-  if (!hasStrayFiles(path, schema?.recoveryAdvice)) return;
-  const files = runFilesOf(path).filter(isPresent);
-  if (onStrayFiles === undefined || withoutWal(path, hasPeers)) {
-    const problem = `${path} was restored over the files of another run (${files.join(", ")})`;
+  const hasLogs = hasStrayFiles(path, schema?.recoveryAdvice);
+  const logs = hasLogs ? runFilesOf(path).filter(isPresent) : [];
+  if (hasLogs && (!onStrayFiles || withoutWal(path, (it) => hasPeers(it, dirname(path))))) {
+    const problem = `${path} was restored over the files of another run (${logs.join(", ")})`;
     const advice =
       "if another member has the data, move the directory away, and the node gets the data from " +
       "its group; otherwise remove those files to start with the restored data";
     throw damageError("mismatch", problem, { advice });
   }
+  if (onStrayFiles === undefined) return;
+  const files = [...straySnapshots(path, hasLogs), ...logs];
+  if (files.length === 0) return;
   for (const file of files) renameSync(file, asideOf(file));
   syncDirectory(dirname(path));
   onStrayFiles(files.map(asideOf));
+}
+
+/**
+ * Returns the snapshot files of a database that this one has replaced. They may be the only copy of
+ * its data. A single node leaves an unnamed file of its own only in a crash, which also leaves a
+ * WAL or a log. A member may have been stopped while it received one.
+ */
+export function straySnapshots(path: string, hasStrayLogs = false): string[] {
+  const directory = dirname(path);
+  const paths = snapshotsIn(directory);
+  if (paths.length === 0 || (!hasStrayLogs && statIfPresent(walOf(path))?.size)) return [];
+  function unnamed(database: Database): string[] {
+    if (needsLog(database) || !hasTable(database, "groups")) return [];
+    const files = namedFiles(database);
+    checkLengths(files, snapshotDirectory(directory));
+    const named = files.map(({ name }) => snapshotPathOf(directory, name));
+    const others = paths.filter((each) => !named.includes(each));
+    return others.length === 0 || hasPeers(database, directory) ? [] : others;
+  }
+  // The rest of the start refuses a damaged database, before it removes any snapshot file.
+  return unlessDamaged(path, () => withoutWal(path, unnamed)) ?? [];
 }
 
 /**
@@ -157,15 +186,32 @@ function needsLog(database: Database): boolean {
  * Whether the stored group has other members. The settings can't tell, because a node that began
  * alone may have gained members since.
  */
-function hasPeers(database: Database): boolean {
+function hasPeers(database: Database, directory: string): boolean {
   if (!hasTable(database, "groups")) return false;
-  const sql = "SELECT record, side FROM groups JOIN sides USING (group_id) WHERE state = 'current'";
+  // A group whose entries went straight into a snapshot file has no current side.
+  const sql = `SELECT record, iif(state = 'current', side, -1)
+    FROM groups JOIN sides USING (group_id) WHERE state IN ('current', 'removed') ORDER BY state`;
   const [row] = database.query(sql).values() as [record: string, side: number][];
   if (row === undefined) return false;
   const [record, side] = row;
-  // The quorum entry has the lowest key.
-  const [first] = hasBodies(database) ? new EntryTable(database).page(side, null, 1) : [];
-  const membership = first?.key === QUORUM_KEY ? quorumOf(first, 0).membership : undefined;
+  const quorum = hasBodies(database) ? quorumEntry(database, side, directory) : undefined;
+  const membership = quorum && quorumOf(quorum, 0).membership;
   const group = membership ?? attempt(() => recordFromJson(record).identity);
   return group !== undefined && group.members.length > 1;
+}
+
+/** Looks in the rows, and then in the snapshot file, which they override. */
+function quorumEntry(database: Database, side: number, directory: string): Entry | undefined {
+  // The quorum entry has the lowest key.
+  const [first] = new EntryTable(database).page(side, null, 1);
+  if (first?.key === QUORUM_KEY) return first;
+  const [file] = namedFiles(database);
+  if (file === undefined) return undefined;
+  return readSnapshotFile(file, snapshotDirectory(directory)).find(({ key }) => key === QUORUM_KEY);
+}
+
+function namedFiles(database: Database): readonly SnapshotFile[] {
+  const sql = "SELECT record FROM groups WHERE group_id = ?";
+  const [row] = database.query(sql).values(FILES_GROUP) as [record: string][];
+  return filesIn(row?.[0]);
 }

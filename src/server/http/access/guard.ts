@@ -9,6 +9,7 @@ import { notProved } from "../../security/peer-sessions.ts";
 import { beyondPrefix, checkRole } from "../../security/scope.ts";
 import type { Token } from "../../security/tokens.ts";
 import type { Connections } from "../connections.ts";
+import { accepts } from "../request/accept.ts";
 import { type Fetch, pathOf } from "../request/path.ts";
 import { errorAnswer, NO_STORE } from "../response/answers.ts";
 import { auditFields } from "./audit.ts";
@@ -25,6 +26,10 @@ const NO_TOKEN =
   "in the URL.";
 const WRONG_TOKEN =
   "The token is unknown or was revoked; send a valid one as Authorization: Bearer TOKEN.";
+/** What a browser shows when its user closes the password prompt. */
+const SIGN_IN =
+  "The console needs a valid token. Reload the page, and sign in with any user name and the " +
+  "token as the password.\n";
 
 interface GuardOptions {
   readonly access: Access;
@@ -74,7 +79,11 @@ export function guard(options: GuardOptions, handle: Fetch): Fetch {
       rule.needs === "node" || headers.has("authorization") || headers.has(PROOF_HEADER);
     if (error.code === "unauthenticated" && hasTried)
       await authFailures.refuse(from, error.message);
-    return errorAnswer(error);
+    const answer = errorAnswer(error);
+    const opensConsole = pathOf(request.url) === "/" && accepts(headers.get("accept"), "text/html");
+    if (error.code !== "unauthenticated" || !opensConsole) return answer;
+    answer.headers.set("content-type", "text/plain; charset=utf-8");
+    return new Response(SIGN_IN, answer);
   }
 
   return (request) => {

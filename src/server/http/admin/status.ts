@@ -22,7 +22,7 @@ import { route } from "../route.ts";
 
 /** Extra response fields, as JSON text without braces, and their description. */
 export interface StatusExtra {
-  readonly members: (options: { withData: boolean }) => Promise<string>;
+  readonly members: (options: { withData: boolean }) => string;
   readonly fields: TProperties;
 }
 
@@ -39,11 +39,10 @@ export function status(parts: HttpParts, extra: StatusExtra) {
       schema: object({ ...MEMBER_STATUS, ...SERVER_STATUS, ...extra.fields }),
     },
   };
-  return route("GET /status", doc, async (request, query) => {
+  return route("GET /status", doc, (request, query) => {
     const withData = (flagOf(query, "data") ?? true) && mayDump(tokenOf(request));
-    const members = await extra.members({ withData });
     const canonical = JSON.stringify(ownStatus(parts));
-    return jsonText(`${canonical.slice(0, -1)},${members}}`);
+    return jsonText(`${canonical.slice(0, -1)},${extra.members({ withData })}}`);
   });
 }
 

@@ -6,7 +6,7 @@
 
 import { printableKey } from "#base/encoding/binary-keys.ts";
 import { KvError } from "#base/errors.ts";
-import type { KvService, ListPage } from "#core/contracts/interfaces/service.ts";
+import type { KvService } from "#core/contracts/interfaces/service.ts";
 import { anyObject, flag, optional, text, whole } from "#core/contracts/schema.ts";
 import { CHUNKED_ABOVE } from "#core/entries/formats/chunks.ts";
 import { toJson } from "#core/entries/formats/value.ts";
@@ -32,7 +32,7 @@ import {
   withMessageAsError,
 } from "./shared.ts";
 
-const FIRST_KEYS = { prefix: "", after: null, limit: 1000, values: false };
+const SAMPLE = { prefix: "", after: null, limit: 1000, values: false, isSample: true };
 /** The approximate size limit of the data in `/status`. A thousand values can take a gigabyte. */
 const STATUS_TEXT = 4 * 1024 * 1024;
 
@@ -106,12 +106,12 @@ const GET_DOC: CompatDoc = {
 /** The compatibility fields of `/status`, which include all data up to the limits above. */
 export function statusData(service: KvService): StatusExtra {
   return {
-    async members({ withData }) {
+    members({ withData }) {
       const { role, keys } = service.status();
       // Clients of these fields know only two roles.
       const type = role === "leader" ? role : "follower";
       const head = `"node_type":"${type}","data_count":${keys}`;
-      const data = withData ? await dataMembers(service, keys) : undefined;
+      const data = withData ? dataMembers(service, keys) : undefined;
       if (data === undefined) return head;
       return `${head},"data":{${data.join(",")}},"data_truncated":${data.length < keys}`;
     },
@@ -132,14 +132,13 @@ export function statusData(service: KvService): StatusExtra {
  * Returns the JSON members of `data`. If local reads are refused, it returns undefined instead of
  * throwing, because the node must still report its status.
  */
-async function dataMembers(service: KvService, keys: number): Promise<string[] | undefined> {
-  const here = service.here ?? service;
+function dataMembers(service: KvService, keys: number): string[] | undefined {
   const data: string[] = [];
   let size = 0;
   try {
     // Don't read an empty store: a follower that has not met its leader refuses reads, but clients
     // expect `data` from it.
-    for (const item of keys === 0 ? [] : readableItems(here, await here.list(FIRST_KEYS))) {
+    for (const item of keys === 0 ? [] : readableItems(service)) {
       const member = `${quote(printableKey(item.key))}:${toJson(item).value}`;
       size += member.length;
       if (size > STATUS_TEXT) break;
@@ -152,8 +151,11 @@ async function dataMembers(service: KvService, keys: number): Promise<string[] |
   }
 }
 
-function* readableItems(here: KvService, page: ListPage) {
-  for (const { key, valueBytes = 0 } of page.items) {
+function* readableItems(service: KvService) {
+  const here = service.here ?? service;
+  const page = here.list(SAMPLE);
+  // Only a worker reads keys asynchronously, and workers have their own status route.
+  for (const { key, valueBytes = 0 } of page instanceof Promise ? [] : page.items) {
     const item = valueBytes > CHUNKED_ABOVE ? undefined : here.readLocal(key);
     if (item !== undefined && !(item instanceof Promise)) yield item;
   }

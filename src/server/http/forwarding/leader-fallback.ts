@@ -5,12 +5,19 @@ import type { KvService } from "#core/contracts/interfaces/service.ts";
 import { pathOf } from "../request/path.ts";
 import { leaderAt, PROXIED_HEADER, type ProxyRequest } from "./proxy.ts";
 
-/** Responds with `here`, or with the leader's response if `here` fails with `not_leader`. */
-export type LeaderFallback = (request: Request, here: () => Promise<Response>) => Promise<Response>;
+/**
+ * Responds with `here`, or with the leader's response if `here` fails with `not_leader`. The leader
+ * gets `search` in place of the request's query.
+ */
+export type LeaderFallback = (
+  request: Request,
+  here: () => Promise<Response>,
+  search?: string,
+) => Promise<Response>;
 
 /**
- * Only for read-only requests without a query. If the leader is unreachable, the client gets the
- * original `not_leader` error with the leader's address, which it may be able to reach itself.
+ * Only for read-only requests. If the leader is unreachable, the client gets the original
+ * `not_leader` error with the leader's address, which it may be able to reach itself.
  */
 export function createLeaderFallback(service: KvService, proxy: ProxyRequest): LeaderFallback {
   /** With automatic failover, a linearizable read waits for an election to finish. */
@@ -22,7 +29,7 @@ export function createLeaderFallback(service: KvService, proxy: ProxyRequest): L
     );
   }
 
-  return async (request, here) => {
+  return async (request, here, search = "") => {
     try {
       return await here();
     } catch (error) {
@@ -32,7 +39,7 @@ export function createLeaderFallback(service: KvService, proxy: ProxyRequest): L
       if (role === "leader") return here();
       if (address === null) throw error;
       const leader = { ...leaderAt(address), storeId: service.storeId };
-      return proxy(request, leader, pathOf(request.url).slice(1)).catch(() => {
+      return proxy(request, leader, pathOf(request.url).slice(1) + search).catch(() => {
         throw error;
       });
     }

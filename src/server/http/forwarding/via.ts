@@ -5,7 +5,7 @@
 import { refusal } from "#base/errors.ts";
 import type { Connections } from "../connections.ts";
 import { INDETERMINATE, UNAVAILABLE } from "../openapi/error-docs.ts";
-import { inPath, type RouteDoc } from "../openapi/openapi.ts";
+import { EXAMPLE_LIBRARY, inPath, type RouteDoc } from "../openapi/openapi.ts";
 import type { Route } from "../route.ts";
 import { createProxy, type Upstream } from "./proxy.ts";
 
@@ -89,23 +89,30 @@ export function splitVia(url: string): [name: string, path: string] {
 }
 
 /** `parameter` is what the OpenAPI document calls the node. */
-export function via(send: SendVia, parameter: "node" | "worker") {
+export function via(send: SendVia, parameter: "node" | "worker", hasLeader = false) {
+  const alias = hasLeader ? "leader" : "any";
   const handle = (request: Request) => send(request, ...splitVia(request.url));
   const proxied = (method: string, path: string, example?: object): Route => {
     const body = example && { example, required: false };
-    return { method, path: "/via/*", doc: { ...docOf(method, parameter, path), body }, handle };
+    const doc = { ...docOf(method, { parameter, alias, path }), body };
+    return { method, path: "/via/*", doc, handle };
   };
   const key = "kv/greeting";
   return [
     proxied("GET", key),
     proxied("PUT", key, { value: "hello" }),
-    proxied("POST", parameter === "node" ? "admin/promote" : "pull", {}),
+    hasLeader
+      ? proxied("POST", "admin/promote", {})
+      : proxied("POST", "functions", { source: EXAMPLE_LIBRARY }),
     proxied("PATCH", key, { ttl: "1h" }),
     proxied("DELETE", key),
   ];
 }
 
-function docOf(method: string, parameter: string, path: string): RouteDoc {
+function docOf(
+  method: string,
+  { parameter, alias, path }: Record<"parameter" | "alias" | "path", string>,
+): RouteDoc {
   return {
     tag: parameter === "worker" ? "workers" : "cluster",
     summary: `Proxy a ${method} to a ${parameter}`,
@@ -116,7 +123,7 @@ function docOf(method: string, parameter: string, path: string): RouteDoc {
     parameters: [
       inPath(
         parameter,
-        parameter === "node" ? "leader" : "any",
+        alias,
         "A node's ID. In a group, `leader` is the current leader, and `id:leader` a node with " +
           "that ID. In a partitioned cluster, `any` is any live worker.",
       ),

@@ -125,7 +125,8 @@ function noReplica(partition: number): KvError {
   return refusal(
     "recovering",
     `No reachable worker has a readable replica of partition ${partition}, so the result ` +
-      "would be incomplete; start one of its workers and try again.",
+      "would be incomplete; start one of its workers, or wait if the cluster is new, and " +
+      "try again.",
     { partition },
   );
 }

@@ -10,13 +10,12 @@ import {
   isReplacingLine,
   RESET,
 } from "#core/contracts/api/backup.ts";
-import { RECORDS } from "#core/entries/collections/group-records.ts";
-import { isGroupRecord, isMemberKey, shortNameIn } from "#core/entries/collections/member-entry.ts";
+import { isMemberKey } from "#core/entries/collections/member-entry.ts";
 import type { ReadEntry } from "#core/entries/formats/reading.ts";
 import { isLibraryKey } from "#core/entries/keys/internal-keys.ts";
 import { PAGE_BUDGET, PAGE_BUDGET_MAX } from "#core/entries/version-scan.ts";
 import type { HttpParts } from "../parts.ts";
-import { delayedLine, keyLine, libraryLine, MemberLines } from "./backup-lines.ts";
+import { delayedLine, isDerived, keyLine, libraryLine, MemberLines } from "./backup-lines.ts";
 import type { Source, SourceEvent } from "./backup-local.ts";
 import { BackupOutput } from "./backup-output.ts";
 
@@ -126,7 +125,7 @@ export class BackupText {
 
   #line(entry: ReadEntry, partition: number | undefined): string {
     const { key, value } = entry;
-    if (isMemberKey(key) && isGroupRecord(key) && shortNameIn(key).startsWith(RECORDS.derived)) {
+    if (isMemberKey(key) && isDerived(key)) {
       this.#firstLines -= 1;
       return "";
     }

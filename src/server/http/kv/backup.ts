@@ -10,7 +10,7 @@ import { choice, flag } from "#core/contracts/schema.ts";
 import { clientGone } from "../connections.ts";
 import { createLeaderFallback } from "../forwarding/leader-fallback.ts";
 import { createProxy } from "../forwarding/proxy.ts";
-import { answerLike, inQuery, type RouteDoc } from "../openapi/openapi.ts";
+import { answerLike, inQuery, notInExample, type RouteDoc } from "../openapi/openapi.ts";
 import type { HttpParts } from "../parts.ts";
 import { invalidField, readBody } from "../request/body.ts";
 import { parseNodeBody } from "../request/json-body.ts";
@@ -18,6 +18,7 @@ import { countOf, flagOf, type Query } from "../request/query.ts";
 import { jsonOf, LINES_HEADERS, STREAMED } from "../response/answers.ts";
 import { ResponseMemory } from "../response/response-memory.ts";
 import { route } from "../route.ts";
+import { FOLLOW_IN_QUERY, followingBackup } from "./backup-follow.ts";
 import { localBackup, type Source } from "./backup-local.ts";
 import { BackupText } from "./backup-text.ts";
 import { PARTITION_IN_QUERY } from "./contents.ts";
@@ -34,6 +35,7 @@ export function backup(parts: HttpParts) {
   const proxy = createProxy(forwardTimeoutMs);
   const orAtLeader = createLeaderFallback(service, proxy);
   const backups = new ResponseMemory(parts.budgets.backups, parts);
+  const follow = followingBackup(parts, orAtLeader);
 
   function respond(request: Request, source: Source, stale: boolean): Response {
     const { watch: moment, isPartial: partial } = source;
@@ -65,6 +67,8 @@ export function backup(parts: HttpParts) {
   }
 
   async function save(request: Request, query: Query): Promise<Response> {
+    const following = follow(request, query);
+    if (following !== undefined) return following;
     const { isLocal, mayBeStale, partition } = readQuery(query);
     // A single partition is fetched by another worker, and must not wait behind this worker's
     // backups.
@@ -97,9 +101,8 @@ export function backup(parts: HttpParts) {
     return service.here === undefined ? check() : orAtLeader(request, check);
   }
 
-  const parameters = service.partitioned
-    ? [LEVEL_IN_QUERY, PARTITION_IN_QUERY]
-    : [LEVEL_IN_QUERY, STALE_IN_QUERY];
+  const ofRole = service.partitioned ? PARTITION_IN_QUERY : STALE_IN_QUERY;
+  const parameters = [notInExample(LEVEL_IN_QUERY), notInExample(ofRole), ...FOLLOW_IN_QUERY];
   return [
     route("GET /backup", { ...BACKUP_DOC, parameters }, save),
     route("POST /restore", RESTORE_DOC, checkEmpty),

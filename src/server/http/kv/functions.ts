@@ -3,7 +3,7 @@ import type { ErrorCode } from "#base/errors.ts";
 import { closed, list, object, optional, rare, text, whole } from "#core/contracts/schema.ts";
 import { bytesFromJson } from "#core/entries/collections/member-json.ts";
 import { noteAudited } from "../access/audit.ts";
-import { inQuery, type RouteDoc } from "../openapi/openapi.ts";
+import { EXAMPLE_LIBRARY, inQuery, type RouteDoc } from "../openapi/openapi.ts";
 import type { HttpParts } from "../parts.ts";
 import { invalidField, onlyFields, parseFields, readBody, valueLimits } from "../request/body.ts";
 import { countOf } from "../request/query.ts";
@@ -55,7 +55,6 @@ function sourceIn(body: string): string {
 }
 
 const NAME = text("greetings", "The library's name.");
-const SOURCE = "#!lua name=greetings\nredis.register_function('greet', function() return 1 end)";
 const ERRORS: ErrorCode[] = ["recovering", "quorum_timeout"];
 
 const LIST_DOC: RouteDoc = {
@@ -75,8 +74,8 @@ const LOAD_DOC: RouteDoc = {
   description: "Like `FUNCTION LOAD REPLACE`. If the outcome is indeterminate, repeat the request.",
   body: {
     schema: closed({
-      source: optional(text(SOURCE)),
-      base64: rare(text(btoa(SOURCE), "Replaces `source`, for bytes that are not UTF-8.")),
+      source: optional(text(EXAMPLE_LIBRARY)),
+      base64: rare(text(btoa(EXAMPLE_LIBRARY), "Replaces `source`, for bytes that are not UTF-8.")),
     }),
   },
   answer: { description: "Every partition has the library.", schema: object({ name: NAME }) },

@@ -24,6 +24,7 @@ import {
   KEY_IN_PATH,
   KEY_OPTIONS,
   limitInQuery,
+  notInExample,
   type RouteDoc,
 } from "../openapi/openapi.ts";
 
@@ -51,15 +52,15 @@ const IF_MATCH = {
 export const WRITE_PARAMETERS = [
   KEY_IN_PATH,
   ...KEY_OPTIONS,
-  IF_MATCH,
-  {
+  notInExample(IF_MATCH),
+  notInExample({
     name: "if-none-match",
     in: "header",
     description:
       "Proceed only if the key has none of these versions, or with `*`, if it does not exist.",
     example: "*",
-  } as const,
-  IDEMPOTENCY_KEY_PARAMETER,
+  }),
+  notInExample(IDEMPOTENCY_KEY_PARAMETER),
 ];
 
 export const WRITE_ERRORS = [
@@ -224,16 +225,18 @@ export const GET_DOC: RouteDoc = {
   parameters: [
     KEY_IN_PATH,
     ...KEY_OPTIONS,
-    ...Object.entries(READ_PARAMETERS).map(([name, schema]) => inQuery(name, schema)),
+    ...Object.entries(READ_PARAMETERS).map(([name, schema]) =>
+      name === "level" ? inQuery(name, schema) : notInExample(inQuery(name, schema)),
+    ),
     limitInQuery("For a collection: the maximum number of members. A page also ends at 1 MiB."),
-    IF_MATCH,
-    {
+    notInExample(IF_MATCH),
+    notInExample({
       name: "if-none-match",
       in: "header",
       description:
         "An ETag that the client has cached. Returns 304 without a body if it is still current.",
       example: '"1.41"',
-    },
+    }),
   ],
   answer: {
     description: "The value, or a page of a collection, and its version.",

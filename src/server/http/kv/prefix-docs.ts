@@ -19,6 +19,7 @@ import {
   inQuery,
   KEY_OPTIONS,
   limitInQuery,
+  notInExample,
   type ParameterDoc,
   type RouteDoc,
 } from "../openapi/openapi.ts";
@@ -62,8 +63,10 @@ export const LIST_DOC: RouteDoc = {
     limitInQuery("The maximum number of keys and common prefixes in the page."),
     delimiter("The page lists each common prefix instead of its keys."),
     inQuery("values", flag(true, "With false, each key has `bytes` instead of its value.")),
-    inQuery("match", text("user:*", "Only keys that match this Redis glob pattern.")),
-    inQuery("type", choice(KEY_TYPES, "Only keys of this type. `string` is any plain value.")),
+    notInExample(inQuery("match", text("user:*", "Only keys that match this Redis glob pattern."))),
+    notInExample(
+      inQuery("type", choice(KEY_TYPES, "Only keys of this type. `string` is any plain value.")),
+    ),
     LOCAL_IN_QUERY,
   ],
   repeatable: "delimiter",

@@ -17,7 +17,7 @@ import {
   text,
   whole,
 } from "#core/contracts/schema.ts";
-import { ANY_VALUE, KEY_OPTIONS, type RouteDoc } from "../openapi/openapi.ts";
+import { ANY_VALUE, KEY_OPTIONS, notInExample, type RouteDoc } from "../openapi/openapi.ts";
 import { OPERATIONS_MAX } from "../request/batch-body.ts";
 import {
   BASE64,
@@ -62,6 +62,7 @@ const CONDITION = closed(
     versionIn: rare(list(VERSION, "The key has one of these versions.")),
     versionNotIn: rare(list(VERSION, "The key is absent or has another version.")),
     value: rare(ANY_VALUE),
+    unchangedSince: rare(whole(42, "No write or delete of the key has a higher sequence number.")),
   },
   { minProperties: 2 },
 );
@@ -127,12 +128,13 @@ export const BATCH_DOC: RouteDoc = {
   summary: "Change several keys atomically",
   description:
     "Each precondition in `if` has a key and one of `version`, `versionIn`, `versionNotIn`, " +
-    "`exists` and `value`. The operations in `do` apply in order under one version: `put` with " +
+    "`exists`, `value` and `unchangedSince`. " +
+    "The operations in `do` apply in order under one version: `put` with " +
     "`value` (or `base64`) and `ttl`, `delete`, `add` with `by`, `get`, `renew` with `ttl`, and " +
     "`load`, which adds `members` to a collection of this `type`. A batch has at most 1,000 " +
     "operations. In a partitioned cluster all keys must be in one partition; give them the same " +
     "tag in braces. With `Prefer: return=minimal`, a batch without a `get` has no results.",
-  parameters: [...KEY_OPTIONS, IDEMPOTENCY_KEY_PARAMETER],
+  parameters: [...KEY_OPTIONS, notInExample(IDEMPOTENCY_KEY_PARAMETER)],
   body: {
     schema: closed({
       if: optional(list(CONDITION, { maxItems: OPERATIONS_MAX })),

@@ -60,6 +60,9 @@ export interface RouteDoc {
 
 export const ANY_VALUE = Type.Unknown({ description: "Any JSON value.", example: "hello" });
 
+export const EXAMPLE_LIBRARY =
+  "#!lua name=greetings\nredis.register_function('greet', function() return 1 end)";
+
 /** Describes a query parameter, with the example and description from its schema. */
 export function inQuery(name: string, { example, description = "", ...schema }: TSchema) {
   return { name, in: "query", description, example, schema } satisfies ParameterDoc;
@@ -69,13 +72,22 @@ export function inPath(name: string, example: string, description: string): Para
   return { name, in: "path", required: true, description, example };
 }
 
+/**
+ * Moves the example into the description. The viewer's "Fill example" sends all examples at once,
+ * so this is for a parameter that excludes others, or whose value depends on the stored data.
+ */
+export function notInExample({ example, ...parameter }: ParameterDoc): ParameterDoc {
+  const sentence = example === "" ? "" : ` Example: \`${example}\`.`;
+  return { ...parameter, description: parameter.description + sentence, example: undefined };
+}
+
 export const KEY_IN_PATH = inPath(
   "key",
   "greeting",
-  "1 to 1,024 bytes of UTF-8. Slashes need no escaping; write a backslash as %5C. Escape " +
-    "the slashes around a `.` or `..` segment as %2F (`a%2F..%2Fb`), or clients will " +
-    "normalize the path. To use the key `.` or `..` itself, leave the path key empty and " +
-    "use the query: `/kv/?key=..`.",
+  "1 to 1,024 bytes of UTF-8. Enter the key as it is, because this page and generated clients " +
+    "escape it. If you write the URL yourself, escape a backslash as %5C, and the slashes " +
+    "around a `.` or `..` segment as %2F (`a%2F..%2Fb`). The keys `.` and `..` themselves " +
+    "need the query: `/kv/?key=..`.",
 );
 
 export const KEY_ENCODING_IN_QUERY: ParameterDoc = {

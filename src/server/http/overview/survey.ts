@@ -1,6 +1,7 @@
 /** Asks the nodes of a group or cluster for their status, with the token of the client. */
 
 import { timeoutSignal } from "#base/clock.ts";
+import { isSamePlace } from "#base/endpoints/loopback.ts";
 import { onBehalfOf } from "#base/net/http-relay.ts";
 import { systemClock } from "#base/scheduling/system-clock.ts";
 import type { Overview } from "#core/contracts/api/overview.ts";
@@ -12,7 +13,7 @@ import type {
 } from "#core/contracts/api/status.ts";
 import { askedSince } from "../../diagnosis/clocks.ts";
 import { clusterOverview } from "../../diagnosis/cluster-overview.ts";
-import { groupOf, type Member } from "../../diagnosis/group.ts";
+import { addressesOf, groupOf, leaderAmong, type Member } from "../../diagnosis/group.ts";
 import { groupOverview } from "../../diagnosis/group-overview.ts";
 import { type Report, surveyGroup, surveyWorkers } from "../../diagnosis/survey.ts";
 import { createProxy, nodeAt } from "../forwarding/proxy.ts";
@@ -41,7 +42,8 @@ export class Survey {
     const self = own
       ? [{ ...known(own.address ?? ""), status: askedSince(performance.now(), own) }]
       : [];
-    const nodes = withoutAliases(await surveyGroup(ask, self, addresses));
+    const found = withoutAliases(await surveyGroup(ask, self, addresses));
+    const nodes = own ? found : withoutOutsiders(found);
     const entry = own ? nodes[0] : nodes.find(({ status }) => status && !status.removed);
     this.last = groupOverview(groupOf(entry, nodes));
     return this.last;
@@ -109,4 +111,15 @@ function withoutAliases(nodes: readonly Member[]): Member[] {
       listed.has(node.address) ||
       !nodes.some((other) => listed.has(other.address) && isSame(node, other)),
   );
+}
+
+/**
+ * Drops the nodes that a working leader does not list. A node without a disk forgets its removal
+ * when it restarts, and then calls itself a follower.
+ */
+function withoutOutsiders(nodes: readonly Member[]): readonly Member[] {
+  const leader = leaderAmong(nodes);
+  if (!leader?.status?.ready) return nodes;
+  const listed = [leader.address, ...addressesOf(leader)];
+  return nodes.filter(({ address }) => listed.some((one) => isSamePlace(one, address)));
 }

@@ -3,10 +3,11 @@
  * URL.
  */
 import type { RouteDoc } from "../openapi/openapi.ts";
+import { accepts } from "../request/accept.ts";
 import { namesTag } from "../request/preconditions.ts";
 import { rawRoute } from "../route.ts";
 import { gzippedPlayground } from "./playground-file.ts";
-import { accepts, PAGE_HEADERS } from "./ui.ts";
+import { PAGE_HEADERS } from "./ui.ts";
 
 const DOC: RouteDoc = {
   tag: "operation",

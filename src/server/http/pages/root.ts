@@ -4,9 +4,10 @@ import type { ControllerService } from "#core/contracts/interfaces/controller-se
 import type { KvService } from "#core/contracts/interfaces/service.ts";
 import { tokenOf } from "../access/caller.ts";
 import type { RouteDoc } from "../openapi/openapi.ts";
+import { accepts } from "../request/accept.ts";
 import { NO_STORE } from "../response/answers.ts";
 import { rawRoute } from "../route.ts";
-import { accepts, consolePage } from "./ui.ts";
+import { consolePage } from "./ui.ts";
 
 export function root(lines: () => readonly string[]) {
   return rawRoute("GET /", DOC, (request) => {

@@ -56,6 +56,16 @@ const OPERATIONS = {
   load: ["type", "members", "replace", ...HISTORY_FIELDS, "ttl", "expiresAtMs"],
 } as const;
 
+const CONDITION_FIELDS = [
+  "key",
+  "version",
+  "versionIn",
+  "versionNotIn",
+  "exists",
+  "value",
+  "unchangedSince",
+];
+
 type Name = keyof typeof OPERATIONS;
 
 /** Throws `invalid_request` with the location of the error if the batch is invalid. */
@@ -98,7 +108,7 @@ function listOf(fields: Fields, name: string): Fields[] {
 }
 
 function readCondition(fields: Fields, place: string, keyFrom: KeyReader): Condition {
-  onlyFields(fields, ["key", "version", "versionIn", "versionNotIn", "exists", "value"]);
+  onlyFields(fields, CONDITION_FIELDS);
   if (fields.size < 2) {
     throw invalidField(place, `${place} needs a key and one of version, exists and value.`);
   }
@@ -120,7 +130,15 @@ function readCondition(fields: Fields, place: string, keyFrom: KeyReader): Condi
     ...readVersions(fields, "versionIn", place),
     ...readVersions(fields, "versionNotIn", place),
     ...(value === undefined ? {} : { value }),
+    ...readUnchangedSince(fields, place),
   };
+}
+
+function readUnchangedSince(fields: Fields, place: string) {
+  const text = fields.get("unchangedSince");
+  if (text === undefined) return {};
+  if (/^\d{1,15}$/.test(text)) return { unchangedSince: Number(text) };
+  throw invalidAt(place, 'unchangedSince must be a sequence number, such as 42 for "1.42".');
 }
 
 function readVersions(fields: Fields, name: "versionIn" | "versionNotIn", place: string) {

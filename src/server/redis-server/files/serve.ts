@@ -178,6 +178,7 @@ class NodeWithFiles implements Extension {
     return { savedOriginMs: this.#parts.start.ledger.contents.originMs };
   }
 
+  readonly savedCopies = FORMATS.length;
   readonly origin = () => this.#parts.start.ledger.contents;
   readonly adviceOnLoss = () => (this.#saves?.hasJoinedGroup ? undefined : SAVE_AND_RESTART);
   readonly rescueFormat = () => this.#saves?.rescueFormat;

@@ -10,7 +10,7 @@ import type { Args } from "../resp/parser.ts";
 import { ReplyError } from "../resp/reply.ts";
 import { type Client, type Command, type NamedCommand, notAdmitted } from "../session/client.ts";
 import { checkWhileLoading } from "./loading.ts";
-import { redirectionOf } from "./redirect.ts";
+import { precedesRedirects, redirectionOf } from "./redirect.ts";
 
 /** Throws if the client may not run or queue the command now. */
 export function admit(command: NamedCommand, args: Args, client: Client): void {
@@ -29,7 +29,7 @@ export function admit(command: NamedCommand, args: Args, client: Client): void {
  */
 function checkCluster(command: NamedCommand, args: Args, client: Client): void {
   const moved = redirectionOf(command, args, client);
-  if (moved !== undefined) throw moved;
+  if (moved !== undefined && !precedesRedirects(client)) throw moved;
   const { discovery } = client.server;
   const why = discovery.clusterDown;
   if (why === undefined) return;

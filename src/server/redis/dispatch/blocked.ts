@@ -45,7 +45,11 @@ async function blocked(wait: Wait, pins: boolean, client: Client): Promise<Reply
     if (wait.call.writes) client.writeRefused();
     return unserved(client);
   } catch (error) {
-    if (error instanceof Moved) return errorReply(error);
+    if (error instanceof Moved) {
+      // The commands that were pipelined after this one must not overtake it.
+      client.forwardsUpToBytes = 0;
+      return errorReply(error);
+    }
     if (!(error instanceof KvError)) throw error;
     client.keyspace.writes.failed(error);
     if (client.ended) return hangUp(client);
@@ -65,14 +69,14 @@ function unserved({ unblockedBy, protocol }: Client): Reply {
   return unblockedBy === "error" ? UNBLOCKED : nil(protocol, "*");
 }
 
-async function replyTo(wait: Wait, client: Client): Promise<string | undefined> {
+async function replyTo(wait: Wait, client: Client, isPinned = false): Promise<string | undefined> {
   const waiting = client.keyspace.service.block(wait);
   client.unblock = () => waiting.cancel();
   // Record a possible write, because XREADGROUP creates its consumer even if it gets no entries.
   if (wait.type === "stream" && wait.call.writes) {
     client.keyspace.writes.addUnseen(client.keyspace.partitionOf(wait.call.key));
   }
-  const answer = await unlessMoved(waiting, wait.call.args, client);
+  const answer = await unlessMoved(waiting, wait.call.args, client, isPinned);
   if (answer !== undefined) return client.keyspace.served(answer).results[0]?.value;
   if (wait.call.writes || wait.call.pins) return undefined;
   // A wait also times out without a leader, or at one that has been replaced. For XREAD, nil says
@@ -84,16 +88,25 @@ async function replyTo(wait: Wait, client: Client): Promise<string | undefined> 
 /**
  * Throws `Moved` if the slots get another owner before the wait is answered. The wait is not
  * canceled but times out, so that an element that a lost attempt has taken still arrives.
+ *
+ * A wait with pinned IDs stays while this node can serve it. The client would repeat it with `$`,
+ * and silently miss the entries that were added meanwhile.
  */
-function unlessMoved(waiting: Waiting, args: Args, client: Client): Promise<WaitAnswer> {
+function unlessMoved(
+  waiting: Waiting,
+  args: Args,
+  client: Client,
+  isPinned: boolean,
+): Promise<WaitAnswer> {
   const { discovery } = client.server;
   if (discovery.mode !== "cluster") return waiting.answer;
   let moved: Moved | undefined;
   function check(): void {
+    if (isPinned && discovery.clusterDown === undefined) return;
     moved ??= redirectionOf(client.command as NamedCommand, args, client);
     if (moved !== undefined) waiting.expire?.();
   }
-  // The owner may have changed while `pinThenWait` was between its two waits.
+  // The node may already redirect, as when it has admitted the rest of a pipeline.
   check();
   return waiting.answer
     .then((answer) => (answer === undefined && moved ? Promise.reject(moved) : answer))
@@ -111,7 +124,8 @@ async function pinThenWait(wait: Wait, client: Client): Promise<string | undefin
   if (pinned === undefined || !pinned.startsWith("[")) return pinned;
   if (client.ended || client.unblockedBy) return undefined;
   const timeoutMs = Math.max(0, wait.timeoutMs - (performance.now() - startedAtMs));
-  return replyTo({ ...wait, timeoutMs, call: { ...wait.call, args: JSON.parse(pinned) } }, client);
+  const withIds = { ...wait.call, args: JSON.parse(pinned) };
+  return replyTo({ ...wait, timeoutMs, call: withIds }, client, true);
 }
 
 /**

@@ -6,10 +6,29 @@ import { portFor, reaches } from "../commands/server/advertised.ts";
 import { keyArguments } from "../commands/toolkit/plans.ts";
 import type { Args } from "../resp/parser.ts";
 import { ReplyError } from "../resp/reply.ts";
-import type { Client, NamedCommand } from "../session/client.ts";
+import type { Client, NamedCommand, Server } from "../session/client.ts";
 
 /** Clients repeat the command at the owner, so no part of it may have been applied. */
 export class Moved extends ReplyError {}
+
+/**
+ * Exempts the commands that have arrived when the node begins to redirect. Cluster clients repeat a
+ * pipeline only as a whole, so they would fail one that has run in part.
+ */
+export function keepPipelinesWhole({ discovery, clients }: Pick<Server, "discovery" | "clients">) {
+  let redirected = discovery.redirects;
+  discovery.watchRedirects(() => {
+    if (discovery.redirects && !redirected) {
+      for (const one of clients.values()) one.forwardsUpToBytes = one.position.receivedBytes;
+    }
+    redirected = discovery.redirects;
+  });
+}
+
+/** Whether the command that was parsed last had arrived before the node began to redirect. */
+export function precedesRedirects({ position, forwardsUpToBytes, server }: Client): boolean {
+  return position.parsedBytes <= forwardsUpToBytes && server.discovery.clusterDown === undefined;
+}
 
 /** Returns the error that redirects the command, or undefined if this node is to run it. */
 export function redirectionOf(

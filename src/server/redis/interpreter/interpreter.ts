@@ -62,7 +62,7 @@ function evaluate(call: RedisCall, view: View, { server }: InterpreterParts): In
   let isEmpty = false;
   try {
     const command = commandOf(args);
-    if (!("evaluate" in command)) {
+    if (command.kind === "plan" || command.kind === "script" || command.evaluate === undefined) {
       throw refusal("invalid_request", `${command.typed} can't be forwarded; upgrade all nodes.`);
     }
     const session = { server, protocol, database, token: call.grant };
@@ -72,8 +72,10 @@ function evaluate(call: RedisCall, view: View, { server }: InterpreterParts): In
     }
     if (command.removes) view.work.startRemoval();
     reply = command.evaluate(args, session, view);
-    isEmpty = isNil(reply);
-    if (command.kind === "view" && isEmpty) group = command.blocking?.group?.(args);
+    if (command.kind === "view" && command.blocking !== undefined && isNil(reply)) {
+      isEmpty = true;
+      group = command.blocking.group?.(args);
+    }
   } catch (error) {
     if (!failsOneCommand(error)) throw error;
     reply = errorReply(error);

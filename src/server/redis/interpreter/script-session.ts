@@ -126,7 +126,7 @@ export class ScriptSession implements InScript, ScriptHost {
     if (command === "arity") return false;
     if (command.needs === "nothing") return true;
     if (command.needs === "admin" && token.prefix !== "") return false;
-    const names = "publishes" in command ? args.slice(1, 2) : keyArguments(command, args);
+    const names = publishes(command) ? args.slice(1, 2) : keyArguments(command, args);
     const prefix = prefixOf(token);
     return includesRole(token.role, command.needs) && names.every((one) => one.startsWith(prefix));
   }
@@ -207,9 +207,9 @@ export class ScriptSession implements InScript, ScriptHost {
   }
 
   #execute(command: NamedCommand, args: Args): Reply {
-    if (command.needs === "write" && !("publishes" in command)) this.view.hasWriteCommand = true;
+    if (command.needs === "write" && !publishes(command)) this.view.hasWriteCommand = true;
     if (command.removes) this.view.work.startRemoval();
-    this.view.checked.reset("");
+    this.view.checked.clear();
     switch (command.kind) {
       case "view": {
         for (const key of keysUsedBy(command, args, this)) this.#use(key, command);
@@ -232,6 +232,10 @@ export class ScriptSession implements InScript, ScriptHost {
     if (needs === "read") this.view.track(key);
     if (needs === "write") this.view.deleteIfExpired(key);
   }
+}
+
+function publishes(command: NamedCommand): boolean {
+  return command.kind === "node" && command.publishes === true;
 }
 
 /** A script's writes are checked against the limits only once they exceed this size. */

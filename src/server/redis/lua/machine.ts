@@ -131,7 +131,7 @@ export class Machine {
     this.#memoryBytes = memoryBytes;
     // The data that earlier scripts left counts twice: it is in the heap already, and it delays the
     // next collection by up to its own size.
-    this.#heapLimit = Math.min(this.int(HEAP_END) + usedBytes + memoryBytes, ADDRESS_SPACE);
+    this.#heapLimit = this.int(HEAP_END) + usedBytes + memoryBytes;
     this.setInt(global + GC.pause, GC_PAUSE);
     // Collect in one step. Incremental steps fall behind a script that allocates large strings.
     this.setInt(global + GC.step, 0);
@@ -353,7 +353,7 @@ export class Machine {
   }
 
   #grow(neededBytes: number): number {
-    const limit = this.#heapLimit;
+    const limit = Math.min(this.#heapLimit, ADDRESS_SPACE);
     if (neededBytes > limit) throw new BudgetExceeded("memory");
     const bytes = Math.min(Math.max(neededBytes, this.sizeBytes * 1.25), limit);
     this.api.memory.grow(Math.ceil((bytes - this.sizeBytes) / PAGE_BYTES));

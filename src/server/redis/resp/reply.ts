@@ -1,7 +1,7 @@
 /** Replies in RESP 2 and 3 (https://redis.io/docs/latest/develop/reference/protocol-spec). */
 
 import { bytesOfKey } from "#base/encoding/binary-keys.ts";
-import { isAscii, toByteString } from "#base/encoding/utf8.ts";
+import { createTextBytes, isAscii, toByteString } from "#base/encoding/utf8.ts";
 import type { TimeSlice } from "#base/scheduling/time-slice.ts";
 import { madeProgress } from "#base/work/progress.ts";
 
@@ -21,9 +21,18 @@ export function fail(message: string): never {
 
 const DIGITS = Array.from({ length: 10 }, (_, digit) => `:${digit}\r\n`);
 
+const integerBytes = createTextBytes(16).fill("\r\n");
+
 export function integer(number: number | boolean): Reply {
-  if (typeof number === "number" && number >= 0 && number < 10) return DIGITS[number] as string;
-  return `:${Number(number)}\r\n`;
+  if (typeof number === "boolean") return DIGITS[number ? 1 : 0] as string;
+  if (number >= 0 && number < 10) return DIGITS[number] as string;
+  if (number < 0 || number !== (number | 0)) return `:${number}\r\n`;
+  // A template would create two more strings, and take three times as long.
+  let start = integerBytes.length - 2;
+  for (let left = number; left > 0; left = (left / 10) | 0)
+    integerBytes[--start] = 0x30 + (left % 10);
+  integerBytes[--start] = 0x3a;
+  return integerBytes.latin1Slice(start, integerBytes.length);
 }
 
 export function bulk(text: string): Reply {

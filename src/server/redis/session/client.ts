@@ -244,6 +244,7 @@ export class Client implements NodeSession {
   readonly ip: string;
   readonly port: number;
   readonly localAddress: string;
+  readonly position: Input;
   readonly reads: FreshReads;
   readonly input: InputRoom;
   readonly room: ReplyRoom;
@@ -261,6 +262,8 @@ export class Client implements NodeSession {
   sentBytes = 0;
   /** How much of the current reply the sampler has counted for other commands. */
   innerReplyBytes = 0;
+  /** The commands up to this position in the input are forwarded instead of redirected. */
+  forwardsUpToBytes = 0;
   /** How many replies CLIENT REPLY still suppresses. */
   muted = 0;
   protocol: Protocol = 2;
@@ -301,6 +304,7 @@ export class Client implements NodeSession {
     this.ip = socketPath ? encodeURI(socketPath) : withoutMapping(peer.remoteAddress);
     this.port = socketPath ? 0 : peer.remotePort;
     this.localAddress = socketPath ? this.address : hostAndPort(peer.localAddress, server.port);
+    this.position = input;
     this.reads = new FreshReads(server.service, input);
     this.input = new InputRoom(server.budgets.commands, () => controls.resume());
     this.room = new ReplyRoom(server, this.account, {

@@ -186,6 +186,22 @@ describe("plan", () => {
     expect(generations(assignments(world))).toEqual(generations(before));
   });
 
+  test("a lost worker is needed only if the other members can't sync with their primary", () => {
+    const world = settled(3);
+    world.workers.crash(world.worker("worker1"));
+    rounds(world, 12);
+    const [partition] = world.state.partitions;
+    const lead = partition?.lead as LeadReport;
+    const neededWith = (open: boolean, connected: boolean) => {
+      const followers = lead.followers.map((one) => ({ ...one, connected, synced: false }));
+      Object.assign(partition as object, { lead: { ...lead, open, followers } });
+      return world.statuses()[0]?.needed;
+    };
+    expect(neededWith(false, false)).toBe(0);
+    expect(neededWith(true, true)).toBe(0);
+    expect(neededWith(true, false)).toBe(1);
+  });
+
   test("a controller that was paused marks no worker as down", () => {
     const world = settled(4);
     const { mapVersion } = world.state;

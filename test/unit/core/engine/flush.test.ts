@@ -295,6 +295,23 @@ test("a hidden key has changed for WATCH, and causes no keyspace event", async (
   expect(events).toEqual(["n new b", "$ set b"]);
 });
 
+test("`unchangedSince` fails for a flushed or expired key that is still stored", async () => {
+  const { group, ask, execute, flush } = await startGroup();
+  const { replica } = group.leader.node.group;
+  const holds = (key: string, unchangedSince: number) =>
+    execute([{ do: "get", key }], [{ key, unchangedSince }]).then(Boolean, () => false);
+  spyOn(Expiry.prototype, "tick").mockImplementation(() => {});
+  await ask("SET lease 1 PX 1000");
+  const since = replica.newest;
+  expect([await holds("lease", since), await holds("a", since)]).toEqual([true, true]);
+  await group.clock.advance(1_001);
+  const afterExpiry = await holds("lease", since);
+  expect(replica.expiringKeys).toBe(1);
+  expect(await flush()).toBeTrue();
+  expect([afterExpiry, await holds("a", since)]).toEqual([false, false]);
+  expect(await holds("never", since)).toBeTrue();
+});
+
 describe("WATCH of an absent key", () => {
   async function afterFlush() {
     const started = await startGroup();

@@ -58,6 +58,33 @@ test.each(["hash", "zset"] as const)("a packed %s agrees with a map", async (typ
   }
 });
 
+test("setting many fields at once equals setting each, in any order and with repeats", async () => {
+  const random = createSeededRandom(SEED);
+  const below = (limit: number) => Math.floor(random.next() * limit);
+  const leader = new ViewLeader();
+  for (let step = 0; step < 300; step++) {
+    let field = below(40);
+    const pairs = times(1 + below(30), () => {
+      field = below(4) === 0 ? below(40) : field + 1;
+      return [`f${field}`, "v".repeat(below(200) === 0 ? 1_500 : below(9))];
+    });
+    const outcomes: unknown[] = [];
+    for (const key of ["each", "all"]) {
+      await leader.run(key, (view) => {
+        if (step % 6 === 0) view.delete(key);
+        const hash = new Collection(view, key, "hash");
+        const added =
+          key === "all"
+            ? hash.setPairs(pairs.flat(), 0)
+            : pairs.filter(([name, value]) => hash.set(name!, value!)).length;
+        const { id, ...stored } = parseMetadata(view.get(key)!.value);
+        outcomes.push([added, stored, new Map(hash.slice().map((it) => [it.name, it.value]))]);
+      });
+    }
+    expect(outcomes[1]).toEqual(outcomes[0]);
+  }
+});
+
 test("a name is not found in the bytes of other names, values or expiry times", () => {
   const random = createSeededRandom(SEED);
   const below = (limit: number) => Math.floor(random.next() * limit);

@@ -62,6 +62,7 @@ function contentsOf(replica: Replica) {
 const LOADS = [0, 1, 40, 3_000].flatMap((count) => [
   [count, "key"] as const,
   [count, "version"] as const,
+  [count, "none"] as const,
 ]);
 
 test.each(LOADS)("%d entries by %s, with writes during and after indexing", (count, order) => {

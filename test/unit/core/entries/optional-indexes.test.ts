@@ -48,7 +48,9 @@ class Twins {
         for (const it of [this.sparing, this.plain]) it.apply({ key, value, epoch: 1, sequence });
       }
       for (const it of [this.sparing, this.plain]) it.dropTombstones(sequence - 20);
-      this.sparing.indexes.spare(ALL, sequence);
+      // The last few writes may be uncommitted.
+      const committed = sequence - below(3) * below(6);
+      this.sparing.indexes.spare(ALL, committed);
     }
   }
 
@@ -128,6 +130,22 @@ test.if(FULL_SUITE)("both builds end right beside writes, compaction and a resta
   expect(steps).toBeGreaterThan(24);
   expect(built).toEqual(["versions", "keyOrder"]);
   expect(twins.has).toEqual({ keyOrder: true, versions: true });
+  twins.expectSame();
+});
+
+test("uncommitted entries stay readable while the committed ones are left out", () => {
+  const twins = unreadTwins();
+  const { sparing, plain } = twins;
+  twins.write(40);
+  const committed = plain.newest;
+  for (const [at, key] of ["a", "b", "a", "c"].entries()) {
+    const entry = { key, value: "1", epoch: 1, sequence: committed + 1 + at };
+    for (const replica of [sparing, plain]) replica.apply(entry);
+    sparing.indexes.spare(ALL, entry.sequence - 2);
+  }
+  const hasAbove = (ahead: number) => sparing.indexes.hasVersionsAbove(committed + ahead);
+  expect([1, 2].map(hasAbove)).toEqual([false, true]);
+  expect(versionsOf(sparing, committed + 2)).toEqual(versionsOf(plain, committed + 2));
   twins.expectSame();
 });
 

@@ -5,6 +5,7 @@ import type { Watch } from "#core/contracts/requests/watch.ts";
 import { VersionOrder } from "#core/entries/indexes/version-order.ts";
 import { EntryStore } from "#core/entries/store/entry-store.ts";
 import { UNREAD_MAX } from "#core/entries/store/index-demand.ts";
+import { statusData } from "#server/http/compat/set-get.ts";
 import { FULL_SUITE } from "../../../support/runner/tier.ts";
 import { FlushingGroup } from "../engine/flushing-group.ts";
 
@@ -85,6 +86,20 @@ test("a single node flushes a database without ordering any keys", async () => {
   expect(built).not.toHaveBeenCalled();
 });
 
+test("a node's status has keys at once, and does not keep their order in use", async () => {
+  const node = new FlushingGroup({ followers: 0, writeQuorum: 0 });
+  await node.start();
+  const { members } = statusData(node.leading.service);
+  const shown = () => Object.keys(JSON.parse(`{${members({ withData: true })}}`).data);
+  for (let from = 0; from < KEYS; from += 1_000) {
+    await node.ask(["MSET", ...NAMES.slice(from, from + 1_000).flatMap((key) => [key, "1"])]);
+    if (from < UNREAD_MAX / 2) expect(shown()).toEqual(NAMES.slice(0, 1_000));
+  }
+  expect(shown()).toHaveLength(1_000);
+  await node.clock.advance(1_000);
+  expect(node.replica.indexes.hasKeyOrder).toBe(false);
+});
+
 const READERS: Record<string, (node: FlushingGroup) => Promise<void>> = {
   async "a listing"(node) {
     const { items } = await node.outcome(Promise.resolve(node.leading.service.list(FIRST)));
@@ -106,6 +121,14 @@ const READERS: Record<string, (node: FlushingGroup) => Promise<void>> = {
     await node.flush({ prefix: "old:" });
     await node.untilUnmarked();
     expect(node.replica.keys).toBe(1);
+  },
+  async "a script that lists in a protected call"(node) {
+    const script = "local _, keys = pcall(redis.call, 'KEYS', '*') return #keys";
+    expect(await node.ask(["EVAL", script, "0"])).toBe(`:${KEYS}\r\n`);
+  },
+  async "a backup"(node) {
+    const { watch } = await node.outcome(node.leading.service.streamSnapshot());
+    expect(await node.outcome(keysUntilCaughtUp(watch))).toEqual(NAMES);
   },
   async "a watch"(node) {
     const watch = node.leading.service.watch({ prefix: "", after: undefined });

@@ -1,6 +1,6 @@
 /** The writes that a leader's clients send in one turn share a transaction, but not their fate. */
 
-import { expect, test } from "bun:test";
+import { expect, spyOn, test } from "bun:test";
 import type { KvError } from "#base/errors.ts";
 import type { LeaderForward } from "#core/contracts/interfaces/forward-port.ts";
 import { keyOfBytes } from "#core/contracts/requests/keys.ts";
@@ -68,9 +68,36 @@ test("brief commands are shared, and an error of one is only its own reply", asy
   expect(new Set(answers.map(({ version }) => version?.sequence)).size).toBe(1);
 });
 
+test("conditional writes are shared, and each sees those before it", async () => {
+  const { group, service, valueAt } = await startGroup();
+  const lines = ["SET l a NX PX 9000", "SET l b NX", "INCR n", "INCR n", "EXPIRE no 9", "DEL n"];
+  const writes = lines.map((line) => service.execute(writeOf(...operationsOf(line, server))));
+  const answers = await group.outcome(Promise.all(writes));
+  expect(answers.map(({ results }) => results.at(-1))).toMatchObject([
+    { failed: undefined },
+    { failed: "skipped" },
+    { value: "1" },
+    { value: "2" },
+    { failed: "skipped" },
+    { existed: true },
+  ]);
+  expect(new Set(answers.map(({ version }) => version?.sequence)).size).toBe(1);
+  expect(["l", "n"].map(valueAt)).toEqual(["a", undefined]);
+});
+
+test.each(["EXPIRE large 9", "INCR large"])("a large value ends the sharing: %s", async (line) => {
+  const { group, service, send } = await startGroup();
+  const unlimited = (...all: Operation[]) => ({ ...writeOf(...all), bytesMax: 2 ** 24 });
+  await group.outcome(service.execute(unlimited(put("large", `"${"x".repeat(2 ** 21)}"`))));
+  const others = [writeOf(put("a")), writeOf(put("b"))];
+  const [first, a, b] = await send([unlimited(...operationsOf(line, server)), ...others]);
+  expect(first?.reply).toStartWith("large");
+  expect(b?.sequence).toBe((a?.sequence as number) + 1);
+});
+
 test.each([
   "LPOP l 1000",
-  "INCR n",
+  "APPEND s text",
   "XADD x MAXLEN 0 * f v",
   "SINTERSTORE s a b",
   `SADD s${" m".repeat(40)}`,
@@ -107,7 +134,7 @@ test("a write to a contended key does not delay the others", async () => {
 
 test("a held write runs before the requests that arrive after it", async () => {
   const { send, valueAt } = await startGroup();
-  await send([writeOf(put("a")), writeOf({ do: "delete", key: "a" })]);
+  await send([writeOf(put("a")), { ...writeOf({ do: "delete", key: "a" }), unversioned: false }]);
   expect(valueAt("a")).toBeUndefined();
 });
 
@@ -127,6 +154,14 @@ test("in a full group, a write that shrinks a value makes no room for another", 
   const both = writeOf(put("large"), put("new"));
   expect(leader.engine.executeAtOnce(both, new Timing())).toBeUndefined();
   expect(leader.replica.get("new")).toBeUndefined();
+});
+
+test("a shared transaction that does not fit counts as no refused write", () => {
+  const leader = new ManualLeader();
+  Object.assign(leader.memory, { tight: true, full: true, eviction: "expiring" });
+  const refuse = spyOn(leader.memory, "refuse");
+  expect(leader.engine.executeAtOnce(writeOf(put("a"), put("b")), new Timing())).toBeUndefined();
+  expect(refuse).not.toHaveBeenCalled();
 });
 
 test("without a quorum, each write is indeterminate and none is repeated", async () => {

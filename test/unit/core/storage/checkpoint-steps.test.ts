@@ -9,27 +9,26 @@ import {
 } from "#core/storage/log/checkpoint-steps.ts";
 import { forAll } from "../../../support/runner/for-all.ts";
 
-function backlogOf(sides: ReadonlyMap<number, Iterable<string>>): CheckpointBacklog {
+function backlogOf(groups: ReadonlyMap<number, Iterable<string>>): CheckpointBacklog {
   const backlog = new CheckpointBacklog();
-  for (const [side, keys] of sides) {
-    const nothing = { group: side, side, entries: [], record: undefined };
-    backlog.add({ ...nothing, forgotten: [...keys] });
+  for (const [group, keys] of groups) {
+    backlog.add([{ group, entries: [], record: undefined, forgotten: [...keys] }]);
   }
   return backlog;
 }
 
-function keysOf(steps: readonly CheckpointStep[], side: number): string[] {
-  return steps.filter((step) => step.side === side).flatMap(({ keys }) => keys);
+function keysOf(steps: readonly CheckpointStep[], group: number): string[] {
+  return steps.filter((step) => step.group === group).flatMap(({ keys }) => keys);
 }
 
-test("every key of every snapshot appears once and in order, with the estimated work", async () => {
+test("every key of every group appears once and in order, with the estimated work", async () => {
   const keys = fc.uniqueArray(fc.string({ maxLength: 4 }), { maxLength: 700, size: "max" });
   await forAll(50, [keys, keys], (one, two) => {
-    const sides = new Map([one, two].map((side, index) => [index + 3, side]));
-    const backlog = backlogOf(sides);
-    const steps = [...checkpointSteps(backlog)];
-    for (const [side, expected] of sides) {
-      expect(keysOf(steps, side)).toEqual([...expected].sort());
+    const groups = new Map([one, two].map((group, index) => [index + 3, group]));
+    const backlog = backlogOf(groups);
+    const steps = [...checkpointSteps(backlog.rows)];
+    for (const [group, expected] of groups) {
+      expect(keysOf(steps, group)).toEqual([...expected].sort());
     }
     const weight = steps.reduce((sum, step) => sum + step.weight, 0);
     expect(weight).toBe(checkpointWeight(backlog));
@@ -43,7 +42,7 @@ test("no step does much more than its share, whatever the order of the keys", ()
   const prefixed = scattered.map((key) => key.padStart(200, "prefix:"));
   const byTurns = inOrder.map((key, index) => `user${index % 64}-${key}`);
   for (const keys of [inOrder, inOrder.toReversed(), scattered, prefixed, byTurns]) {
-    const steps = [...checkpointSteps(backlogOf(new Map([[1, keys]])))];
+    const steps = [...checkpointSteps(backlogOf(new Map([[1, keys]])).rows)];
     expect(Math.max(...steps.map((step) => step.keys.length))).toBeLessThanOrEqual(256);
     // A commit would take all steps without a weight at once.
     expect(steps.filter(({ weight }) => weight === 0)).toEqual([]);
@@ -61,8 +60,8 @@ test("no step has much more data than one large value", () => {
     epoch: 1,
     sequence: index + 1,
   }));
-  backlog.add({ group: 0, side: 1, forgotten: [], entries, record: undefined });
-  const steps = [...checkpointSteps(backlog)];
+  backlog.add([{ group: 0, forgotten: [], entries, record: undefined }]);
+  const steps = [...checkpointSteps(backlog.rows)];
   expect(Math.max(...steps.map((step) => step.keys.length))).toBe(3);
-  expect(keysOf(steps, 1)).toHaveLength(300);
+  expect(keysOf(steps, 0)).toHaveLength(300);
 });

@@ -65,7 +65,7 @@ test("a file shrinks, and keeps its version and mode", () => {
   expect(compact(storage, bytesOf(SURVIVORS))).toBeUndefined();
   storage.close();
   expect(keptIn(directory)[0]?.entries).toEqual(sorted(SURVIVORS));
-  expect(query(directory, "PRAGMA user_version")).toEqual([9]);
+  expect(query(directory, "PRAGMA user_version")).toEqual([10]);
   expect(statSync(databaseIn(directory)).mode & 0o777).toBe(0o600);
 });
 

@@ -135,6 +135,26 @@ describe("an archive of a stopped node", () => {
     expect(pack(directory)).toEqual(files);
   });
 
+  test.each([1, 2])(
+    "is restored only by a node without peers (%d in a snapshot file)",
+    (length) => {
+      const members = Array.from({ length }, (_, slot) => {
+        return { slot, address: `http://n${slot}:1`, name: `n${slot}`, role: "voter" };
+      });
+      const former = { formerAddresses: [], formerNames: [], incarnationRecords: [] };
+      const membership = { revision: 1, members, nextSlot: length, defaultQuorum: true, ...former };
+      const value = JSON.stringify({ writes: 0, takeovers: 0, target: 0, membership });
+      const incoming = [...entriesOf("k", 9), { key: "", value, epoch: 1, sequence: 20 }];
+      const directory = unpack({});
+      const node = new SnapshotNode(directory);
+      node.commit(levelChange(7), { ...changeOf([]), incoming, inFile: true, adopt: true });
+      node.rows.close();
+      const archive = pack(directory);
+      const { damage } = start(unpack({ ...run({}, 10).killed[9], ...archive }));
+      expect(damage).toBe(length > 1 ? "mismatch" : undefined);
+    },
+  );
+
   test("replaces the data of a killed controller", () => {
     const directory = newDirectory();
     const open = () => openControllerStore({ directory, nodeId: "controller", onStrayFiles() {} });

@@ -1,15 +1,23 @@
 /** Deferred syncs on the emulated disk; see src/core/storage/DEFERRED.md. */
-import { afterAll, describe, expect, test } from "bun:test";
+import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { readFileSync, statSync, writeFileSync } from "node:fs";
 import { randomBelow } from "#base/random.ts";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 import { has, hasLinux } from "../../../support/runner/needs.ts";
 import { chosenSeeds, seedRange } from "../../../support/runner/sequences.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../../support/runner/temporary-directory.ts";
-import { byTier } from "../../../support/runner/tier.ts";
-import { DeferredRun, stateIn } from "./emulated-disk/deferred-run.ts";
+import { byTier, FULL_SUITE } from "../../../support/runner/tier.ts";
+import { type DeferredOptions, DeferredRun, stateIn } from "./emulated-disk/deferred-run.ts";
 import { interceptSystemCalls } from "./emulated-disk/system-calls.ts";
 import { copyTo, logsIn, refusalOf } from "./node-files.ts";
+import {
+  ALWAYS_FILES,
+  LOST_DATA,
+  ORDERING_BUGS,
+  type OrderingBug,
+  WatchedCheckpoints,
+  withFreeBytes,
+} from "./watched-checkpoints.ts";
 
 const SEEDS = chosenSeeds(seedRange(byTier({ all: 3, long: 40 })));
 const newDirectory = temporaryDirectories(FAST_ROOT);
@@ -17,10 +25,12 @@ const keysOf = (prefix: string, length: number) => Array.from({ length }, (_, at
 
 let current: DeferredRun;
 let blockingSyncs = 0;
+let beforeSync = () => {};
 const intercepted = interceptSystemCalls({
   wrote: (handle, position, length) => current.disk.wrote(handle, position, length),
   sync(handle) {
     if (!current.thread.isRunning) blockingSyncs += 1;
+    beforeSync();
     return current.sync(handle);
   },
 });
@@ -28,8 +38,8 @@ afterAll(() => typeof intercepted === "string" || intercepted());
 const canEmulate =
   hasLinux("disk emulation") && has("disk-emulation", typeof intercepted !== "string");
 
-function begin({ seed = 1, loaded = [] as string[] } = {}): DeferredRun {
-  current = new DeferredRun(newDirectory, createSeededRandom(seed));
+function begin({ seed = 1, loaded = [] as string[] } = {}, options?: DeferredOptions): DeferredRun {
+  current = new DeferredRun(newDirectory, createSeededRandom(seed), options);
   current.begin(loaded);
   return current;
 }
@@ -193,3 +203,135 @@ describe.if(canEmulate)(
     });
   },
 );
+
+describe.if(canEmulate)("with checkpoints into snapshot files", () => {
+  const KEYS = keysOf("k", 90);
+  let volume: Disposable;
+  beforeAll(() => {
+    volume = withFreeBytes();
+  });
+  afterAll(() => volume[Symbol.dispose]());
+
+  interface FileLife {
+    readonly groups: number;
+    readonly failing?: number;
+    readonly files?: RegExp;
+    readonly powerCuts?: number;
+  }
+
+  function liveWithFiles(seed: number, life: FileLife, watched: WatchedCheckpoints) {
+    const { groups, failing = 0, files = /^/, powerCuts = 0.02 } = life;
+    using run = begin({ seed }, { ...ALWAYS_FILES, spanBytesMax: 12_000, groups, watched });
+    const random = createSeededRandom(seed + 1);
+    const chance = (share: number) => random.next() < share;
+    const some = (share: number) => KEYS.filter(() => chance(share));
+    const threadSpeed = 0.5 + random.next() / 3;
+    const runTask = () => run.thread.run(randomBelow(random, run.thread.tasks.length || 1));
+    run.powerCuts = powerCuts;
+    run.disk.failing = (name) => (files.test(name) ? failing : 0);
+    for (let commit = 0; commit < 150; commit++) {
+      run.syncs.mode = chance(0.02) ? "always" : "everysec";
+      // A flush, an eviction or a purge.
+      const forgotten = some(chance(0.02) ? 1 : chance(0.06) ? 0.6 : 0.005);
+      run.commit(some(chance(0.1) ? 0.3 : 0.02), { bytes: 0, forgotten });
+      if (chance(0.05)) run.syncs.request();
+      while (chance(threadSpeed) || run.node.rows.deferred?.isBehind()) runTask();
+      if (chance(0.5)) run.checkpointAhead();
+      if (chance(0.2)) run.compact(1);
+      run.node.compactReplicas();
+      run.node.writeRows(3);
+      if (chance(0.005)) run.load(some(0.5));
+      if (chance(0.01)) run.kill();
+      run.check();
+    }
+    run.stop();
+    return run.counts;
+  }
+
+  test.each<[string, FileLife]>([
+    ["in one group", { groups: 1 }],
+    ["in three groups", { groups: 3 }],
+    ["if syncs of the tables fail", { groups: 1, failing: 0.06, files: /\.db/ }],
+    ["if any sync may fail", { groups: 2, failing: 0.015 }],
+  ])("a power failure leaves a prefix of the commits, %s", (name, life) => {
+    const watched = new WatchedCheckpoints();
+    const seeds = chosenSeeds(seedRange(byTier({ quick: 1, all: 2, long: 20 })));
+    watched.runAll(name, seeds, (seed) => liveWithFiles(seed, life, watched));
+  });
+
+  test.if(FULL_SUITE).each(["everysec", "always"] as const)(
+    "each sync of two checkpoints and a release may fail, with %s",
+    (mode) => {
+      const watched = new WatchedCheckpoints();
+      using _ = { [Symbol.dispose]: () => (beforeSync = () => {}) };
+      let failed = 0;
+      for (let hasFailed = true; hasFailed; failed++) {
+        using run = begin({ seed: failed }, { ...ALWAYS_FILES, spanBytesMax: 8_000, watched });
+        run.syncs.mode = mode;
+        let syncs = 0;
+        beforeSync = () => {
+          const fails = syncs++ === failed;
+          run.disk.failing = () => Number(fails && run.counts.failedSyncs === 0);
+          // Cut the power at each of the steps that follow the failure.
+          run.powerCuts = syncs > failed && syncs <= failed + 3 ? 0.15 : 0;
+        };
+        for (let at = 0; at < 11; at++) {
+          run.commit(keysOf(`${at % 4}-`, 3), { forgotten: [`${(at + 1) % 4}-0`] });
+          run.thread.runAll();
+          run.checkpointAhead();
+        }
+        const { adopted } = watched.counts;
+        run.returnToRows();
+        hasFailed = run.counts.failedSyncs > 0;
+        beforeSync = () => {};
+        run.disk.failing = () => 0;
+        run.cutPower();
+        run.stop();
+        if (!hasFailed) expect([adopted > failed, run.node.files.adopted.size]).toEqual([true, 0]);
+      }
+      watched.report(`each sync, ${mode}`, { failed });
+    },
+  );
+
+  test("the main thread waits for no sync", () => {
+    const watched = new WatchedCheckpoints();
+    using run = begin({}, { ...ALWAYS_FILES, watched });
+    blockingSyncs = 0;
+    for (const key of keysOf("k", 80)) {
+      run.commit([key]);
+      run.checkpointAhead();
+      run.thread.runAll();
+    }
+    expect(watched.counts.adopted).toBeGreaterThan(2);
+    expect(blockingSyncs).toBe(0);
+  });
+
+  test("writers wait for slow syncs, so that the log stays small and no file is canceled", () => {
+    const watched = new WatchedCheckpoints();
+    using run = begin({}, { ...ALWAYS_FILES, watched });
+    for (let at = 0; at < 200; at++) {
+      run.commit([`k${at % 20}`]);
+      while (run.node.rows.deferred?.isBehind()) run.thread.run(0);
+    }
+    expect(watched.counts.adopted).toBeGreaterThan(3);
+    expect(watched.counts.canceled).toBe(0);
+    for (const log of logsIn(run.disk.directory)) expect(statSync(log).size).toBe(64 * 1024);
+  });
+
+  test
+    .if(FULL_SUITE)
+    .each<OrderingBug>([
+      "adopts a file that is not synced",
+      "removes the replaced file before the adoption is durable",
+      "adopts a file before the log is synced",
+    ])("the check fails for a node that %s", (bug) => {
+    const watched = new WatchedCheckpoints();
+    using _ = ORDERING_BUGS[bug](watched);
+    expect(() => {
+      for (let seed = 0; seed < 40; seed++) {
+        liveWithFiles(seed, { groups: 1, powerCuts: 0.05 }, watched);
+      }
+    }).toThrow(LOST_DATA);
+    watched.report(bug);
+  });
+});

@@ -238,8 +238,9 @@ describe("a snapshot file in use", () => {
     using node = await startWithFile();
     node.run("cp -Rp data copy && mv data away && mv copy data");
     const before = contentsOf(node.data);
-    const purge = [{ group: 0, forgotten: ["k0"] }];
-    expect(() => node.storage.commit(purge)).toThrow(FilesLost);
+    const snapshot = [{ group: 0, blocks: [toBlock(entriesOf("k", 1))] }];
+    expect(() => node.storage.commit(snapshot)).toThrow(FilesLost);
+    expect(() => node.storage.files?.directory.create("3")).toThrow(FilesLost);
     node.storage.files?.directory.remove("1");
     expect(contentsOf(node.data)).toEqual(before);
   });

@@ -117,9 +117,10 @@ export const OLD: Record<string, Old> = {
     build(directory) {
       createOldFile(directory, 8, []);
       const adoption = { ...changeOf([]), blocks: [toBlock(SEALED)], adopt: true };
-      runOldNode(directory, [[adoption], [changeOf(BODIES)]], "kill");
+      const later = { ...changeOf(BODIES), forgotten: ["row-json"] };
+      runOldNode(directory, [[adoption], [later]], "kill");
     },
-    entries: [...SEALED, ...BODIES],
+    entries: [...SEALED.slice(1), ...BODIES],
   },
   "a redis-server with an old clock": {
     build(directory) {
@@ -176,7 +177,7 @@ export function formatOf(directory: string): unknown[] {
   return [...query(directory, "PRAGMA user_version"), ...query(directory, tables)];
 }
 
-export const NEW_FORMAT = [9, "entries", "groups", "log", "sides", "sqlite_autoindex_entries_1"];
+export const NEW_FORMAT = [10, "entries", "groups", "log", "sides", "sqlite_autoindex_entries_1"];
 
 /** The files of a directory, other than the lock. */
 export function filesIn(directory: string) {

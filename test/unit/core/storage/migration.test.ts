@@ -4,6 +4,7 @@ import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { GroupChange } from "#core/contracts/interfaces/storage.ts";
 import { NEW_ORIGIN_MS } from "#core/contracts/protocol/clock-reading.ts";
+import { toBlock } from "#core/entries/formats/entry-block.ts";
 import { METADATA_KEY, metadataToValue } from "#core/entries/group/group-metadata.ts";
 import { QUORUM_KEY, quorumToValue, stableQuorum } from "#core/entries/group/quorum-entry.ts";
 import type { MigrationOptions } from "#core/storage/migrations/node-file.ts";
@@ -31,6 +32,7 @@ import {
 import { databaseIn, hasLog, open, query, refusalOf } from "./node-files.ts";
 import { createOldFile, runOldNode } from "./old-directories.ts";
 import { SnapshotNode } from "./snapshot-node.ts";
+import { changeOf, entriesOf } from "./storage-model.ts";
 
 const newDirectory = temporaryDirectories(FAST_ROOT);
 test("a new directory has today's format before its first commit", () => {
@@ -73,12 +75,12 @@ describe.if(hasLog()).each(Object.entries(OLD))("%s", (_name, old) => {
       const options = { directory, nodeId: "node", ...old.options };
       await expect(openSqliteStorageInSteps(options, opening)).rejects.toThrow("stopped");
       const [version] = formatOf(directory) as [number];
-      if (version <= 8) {
+      if (version <= 9) {
         const times = "SELECT count(*) FROM groups WHERE record ->> '$.clock.clockMs' > 500";
         expect(query(directory, times)).toEqual([0]);
       }
       // Any kind of node completes a shift that has begun.
-      const completing = version > 8 ? { ...old, options: {} } : old;
+      const completing = version > 9 ? { ...old, options: {} } : old;
       expectWhole(directory, completing);
       if (!isDone) expectWhole(killed, completing);
     }
@@ -98,6 +100,23 @@ test("the rows of release 1.0.0-rc.2 stay in place, even those of its redis-serv
   );
   expect([pages.length > 30, changed.length < 5]).toEqual([true, true]);
 });
+
+test.if(hasLog()).each([8, 9])(
+  "version %d keeps later removals from its snapshot file",
+  (version) => {
+    const directory = built(newDirectory(), { build: (it) => createOldFile(it, version, []) });
+    const entries = entriesOf("k", 5);
+    const adoption = { ...changeOf([]), blocks: [toBlock(entries)], adopt: true };
+    runOldNode(directory, [[adoption], [{ group: 0, forgotten: ["k0"] }]], "stop");
+    for (const removed of [1, 2, 3]) {
+      using node = new SnapshotNode(directory);
+      expect(node.load()[0]?.entries).toEqual(entries.slice(removed));
+      expect(node.files.adopted.size).toBe(1);
+      node.commit({ group: 0, forgotten: [`k${removed}`] });
+    }
+    expect(formatOf(directory)).toEqual(NEW_FORMAT);
+  },
+);
 
 describe("the old clock", () => {
   function clockAfter(changes: GroupChange[], options: MigrationOptions = UNIX) {
@@ -161,7 +180,7 @@ describe.if(hasLog())("a refused directory is left as it was", () => {
     ["an old log", SEALED_KILLED, flip("kvnode.log-0", 40), "the log failed"],
     ["a missing log", MIXED, (it) => rmSync(join(it, "kvnode.log-1")), "is missing"],
     ["a snapshot file", WITH_FILE, flip("kvnode.snapshot-1", 100), "kvnode.snapshot-1"],
-    ["a newer version", SINGLE, edit("PRAGMA user_version = 10"), "a newer kvnode"],
+    ["a newer version", SINGLE, edit("PRAGMA user_version = 11"), "a newer kvnode"],
   ])("with %s", async (_what, old, damage, sentence) => {
     const directory = built(newDirectory(), old as Old);
     damage(directory);

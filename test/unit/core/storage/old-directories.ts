@@ -2,14 +2,17 @@
 import { Database } from "bun:sqlite";
 import { cpSync, rmSync } from "node:fs";
 import { crc32 } from "node:zlib";
-import type { GroupChange } from "#core/contracts/interfaces/storage.ts";
+import { FILES_GROUP, type GroupChange, removalOf } from "#core/contracts/interfaces/storage.ts";
+import { emptyRecord } from "#core/contracts/protocol/group-record.ts";
 import type { Entry } from "#core/entries/formats/entry.ts";
+import { toBlock } from "#core/entries/formats/entry-block.ts";
 import { hashedValueOf } from "#core/entries/indexes/digest.ts";
 import { Tables } from "#core/storage/database/tables.ts";
 import { NO_DEFERRAL } from "#core/storage/disk/deferral.ts";
+import { SIDES_TABLE } from "#core/storage/formats/schema.ts";
 import { CommitLog } from "#core/storage/log/commit-log.ts";
+import { emptyFile, withBlocks } from "#core/storage/snapshots/file-format.ts";
 import { snapshotDirectory } from "#core/storage/snapshots/snapshot-directory.ts";
-import { StorageWithFiles } from "#core/storage/snapshots/snapshot-files.ts";
 import { SqliteStorage } from "#core/storage/sqlite-storage.ts";
 import { databaseIn, open } from "./node-files.ts";
 import { changeOf } from "./storage-model.ts";
@@ -18,6 +21,9 @@ const SEALED_TABLE = `CREATE TABLE sealed_entries (
   side INTEGER NOT NULL, key TEXT NOT NULL, value TEXT, epoch REAL NOT NULL,
   sequence INTEGER NOT NULL, checksum INTEGER NOT NULL, PRIMARY KEY (side, key)
 ) STRICT, WITHOUT ROWID`;
+const OLD_SIDES = `ALTER TABLE sides RENAME TO new_sides;
+  ${SIDES_TABLE.replace("'removed', ", "")}
+  INSERT INTO sides SELECT * FROM new_sides; DROP TABLE new_sides`;
 /** The side of group 0, which is the first to be stored. */
 const SIDE = 1;
 
@@ -32,7 +38,8 @@ export function createOldFile(directory: string, version: number, sealed: readon
   storage.commit([{ ...changeOf([]), adopt: true }]);
   storage.close();
   using database = new Database(databaseIn(directory));
-  database.run(`BEGIN; DROP TABLE stamp; ${SEALED_TABLE}; PRAGMA user_version = ${version}`);
+  database.run(`BEGIN; DROP TABLE stamp; ${OLD_SIDES}; PRAGMA user_version = ${version}`);
+  if (version < 9) database.run(SEALED_TABLE);
   for (const entry of sealed) {
     const { key, epoch, sequence } = entry;
     const value = sealedValueOf(entry);
@@ -60,7 +67,7 @@ export function addOldLog(directory: string, sealed: Entry[], bodies: Entry[] = 
   }
   for (const [index, entry] of [...sealed, ...bodies].entries()) {
     // The same entry twice makes the record long enough for either encoding.
-    const change = { group: 0, side: SIDE, forgotten: [], record: undefined };
+    const change = { group: 0, forgotten: [], record: undefined };
     const record = log.encode([{ ...change, entries: [entry, entry] }]);
     record.writeDoubleLE(index + 1, 16);
     if (index < sealed.length) sealedChanges(entry).copy(record.fill(0, 24), 24);
@@ -78,12 +85,27 @@ function sealedChanges(entry: Entry): Buffer {
   return Buffer.concat([...head, ...fields, doubles(entry.epoch, entry.sequence), ...text(null)]);
 }
 
-/** Commits to a file of version 4 to 8 without converting it, as releases from 0.9 on do. */
+/**
+ * Commits to a file of version 4 to 9 without converting it, as releases from 0.9 on do. Those
+ * append the keys that they remove to the group's snapshot file.
+ */
 export function runOldNode(directory: string, commits: GroupChange[][], end: "stop" | "kill") {
   const path = databaseIn(directory);
-  const rows = new SqliteStorage({ path, lock: { release() {} }, options: {} });
-  const storage = new StorageWithFiles(rows, snapshotDirectory(directory));
-  for (const changes of commits) storage.commit(changes);
+  const storage = new SqliteStorage({ path, lock: { release() {} }, options: {} });
+  let file = emptyFile(0, 1);
+  for (const changes of commits) {
+    storage.commit(changes);
+    for (const { blocks = [], forgotten = [] } of changes) {
+      const removals = file.bytes > 0 && forgotten.length > 0 ? [forgotten.map(removalOf)] : [];
+      const { parts, longer } = withBlocks(file, [...blocks, ...removals.map(toBlock)]);
+      if (parts.length === 0) continue;
+      snapshotDirectory(directory).write(file.name, { position: file.bytes, parts, synced: true });
+      file = longer;
+      storage.commit([{ group: FILES_GROUP, record: { ...emptyRecord(""), files: [file] } }]);
+      // An adoption names its file in the tables, where a load moves the log's records.
+      if (blocks.length > 0) Array.from(storage.load());
+    }
+  }
   const killed = `${directory}-killed`;
   if (end === "kill") cpSync(directory, killed, { recursive: true });
   storage.close();

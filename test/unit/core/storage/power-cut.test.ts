@@ -13,13 +13,20 @@ import { openSqliteStorage } from "#core/storage/sqlite.ts";
 import { openControllerStore } from "#core/storage/sqlite-controller.ts";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 import { has, hasLinux } from "../../../support/runner/needs.ts";
+import { chosenSeeds, seedRange } from "../../../support/runner/sequences.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../../support/runner/temporary-directory.ts";
 import { byTier, FULL_SUITE, LONG_SUITE } from "../../../support/runner/tier.ts";
 import { byName } from "./controller-contract.ts";
-import { CrashRun, type StoreKind } from "./emulated-disk/crash-run.ts";
+import { CrashRun, type CrashRunOptions, type StoreKind } from "./emulated-disk/crash-run.ts";
+import { SyncThread } from "./emulated-disk/sync-thread.ts";
 import { interceptSystemCalls, type SystemCalls } from "./emulated-disk/system-calls.ts";
 import { compactEndlessly, EAGER } from "./node-files.ts";
-import { type FileChange, SnapshotNode, snapshotCommits } from "./snapshot-node.ts";
+import {
+  type FileChange,
+  SnapshotNode,
+  snapshotCommits,
+  sustainedCommits,
+} from "./snapshot-node.ts";
 import {
   arbitraryChanges,
   arbitraryRecord,
@@ -28,6 +35,14 @@ import {
   keptBy,
   StorageModel,
 } from "./storage-model.ts";
+import {
+  ALWAYS_FILES,
+  LOST_DATA,
+  ORDERING_BUGS,
+  type OrderingBug,
+  WatchedCheckpoints,
+  withFreeBytes,
+} from "./watched-checkpoints.ts";
 
 const newDirectory = temporaryDirectories(FAST_ROOT);
 /** The run whose disk is currently emulated. */
@@ -88,10 +103,10 @@ const nodeStorage = (
 let releases = 0;
 
 /** During `work`, some writes to snapshot files and the log find the disk full halfway. */
-function withFillingDisk(random: Random, work: () => void): void {
+function withFillingDisk(random: Random, share: number, work: () => void): void {
   const { write } = own;
   own.write = (handle, bytes, position) => {
-    if (random.next() > 0.02) return write(handle, bytes, position);
+    if (random.next() > share) return write(handle, bytes, position);
     write(handle, bytes.subarray(0, 512 * Math.floor(bytes.length / 1_024)), position);
     throw Object.assign(new Error("ENOSPC"), { code: "ENOSPC", syscall: "write" });
   };
@@ -128,12 +143,72 @@ function nodeWithFiles(
         node.commit(...changes);
       }
       return {
-        commit: (changes) => withFillingDisk(random, () => commit(changes)),
+        commit: (changes) => withFillingDisk(random, 0.02, () => commit(changes)),
         found: () => node.load(),
         close: () => node.rows.close(),
       };
     },
   };
+}
+
+interface Load {
+  readonly groups: number;
+  readonly failing?: CrashRunOptions<unknown>["failing"];
+  /** The share of the writes to snapshot files and the log that find the disk full. */
+  readonly full?: number;
+  readonly commits?: number;
+  /** The probability of a power cut, and that of a kill, at each disk event. */
+  readonly crashes?: number;
+  readonly spanBytesMax?: number;
+}
+
+/** Runs a node whose spans go into snapshot files. Returns what happened in the run. */
+function runWithFileCheckpoints(seed: number, load: Load, watched: WatchedCheckpoints) {
+  const { groups, failing = { share: 0, files: /^/ }, full = 0, commits = 150 } = load;
+  const { crashes = 0.01, spanBytesMax = 12_000 } = load;
+  const random = createSeededRandom(seed + 1);
+  const chance = (share: number) => random.next() < share;
+  const options = { spanBytesMax, checkpointPages: 40, ...EAGER, ...ALWAYS_FILES, watched };
+  const threadSpeed = 0.5 + random.next() / 3;
+  let rewritesMeanwhile = 0;
+  using thread = new SyncThread();
+  using _ = withFreeBytes();
+  function open(directory: string) {
+    const node = new SnapshotNode(directory, options);
+    const compact = compactEndlessly(node.rows);
+    function commit(changes: FileChange[]): void {
+      while (chance(threadSpeed)) thread.run(randomBelow(random, thread.tasks.length || 1));
+      try {
+        if (chance(0.5)) node.rows.checkpointAhead();
+        if (chance(0.25) && compact(1).length > 0 && watched.current) rewritesMeanwhile += 1;
+      } catch (error) {
+        if (!(error instanceof StorageError)) throw error;
+      }
+      node.compactReplicas();
+      node.clock.skip(10_000);
+      node.writeRows(randomBelow(random, 6));
+      node.commit(...changes);
+    }
+    return {
+      commit: (changes: FileChange[]) => withFillingDisk(random, full, () => commit(changes)),
+      found: () => node.load(),
+      close: () => node.rows.close(),
+    };
+  }
+  const kind = { open, keptAfter: nodeStorage(0, 0).keptAfter };
+  const crashing = { powerCuts: crashes, kills: crashes, restarts: 0.005 };
+  const run = new CrashRun<FileChange[]>({ kind, newDirectory, failing, seed, ...crashing });
+  emulating(run, () => run.run(sustainedCommits(seed, groups, commits)));
+  return { crashes: run.crashes, failedSyncs: run.failures, rewritesMeanwhile };
+}
+
+function emulating(run: { readonly disk: SystemCalls }, work: () => void): void {
+  crashRun = run;
+  try {
+    work();
+  } finally {
+    crashRun = undefined;
+  }
 }
 
 /** Its state is a list of records, sorted by name. */
@@ -221,12 +296,7 @@ async function assertAll<Changes>(
         seed,
         powerCuts,
       });
-      crashRun = now;
-      try {
-        now.run(all);
-      } finally {
-        crashRun = undefined;
-      }
+      emulating(now, () => now.run(all));
       failures += now.failures;
     }),
     { numRuns, endOnFailure: true, plugins: [fc.defaultReporter({ includeErrorInReport: true })] },
@@ -278,7 +348,8 @@ describe.if(canEmulate)("after failed syncs and a power cut", () => {
     const kinds = nodes.map((options) => nodeWithFiles(...options));
 
     test("whichever syncs fail, while it writes rows and compacts", async () => {
-      const [numRuns, rewritesBefore] = [Math.ceil(ROUNDS / 4), rewrites];
+      // Fewer runs reach no compaction.
+      const [numRuns, rewritesBefore] = [Math.max(3, Math.ceil(ROUNDS / 4)), rewrites];
       for (const files of [/snapshot|^$/, /log|-wal$/, /^/]) {
         expect(await assertAll(files, commits, kinds, { numRuns })).toBeGreaterThan(0);
       }
@@ -308,3 +379,53 @@ describe.if(canEmulate)("after failed syncs and a power cut", () => {
     ).toBeGreaterThan(0);
   });
 });
+
+describe.if(canEmulate)(
+  "with checkpoints into snapshot files, a node has all that it committed",
+  () => {
+    const seeds = chosenSeeds(seedRange(byTier({ quick: 1, all: 2, long: 20 })));
+    const loads: Record<string, Load> = {
+      "in one group": { groups: 1 },
+      "in three groups": { groups: 3 },
+      "if syncs of the files fail": { groups: 2, failing: { share: 0.08, files: /snapshot|^$/ } },
+      "if syncs of the tables fail": { groups: 1, failing: { share: 0.1, files: /\.db/ } },
+      "if any sync may fail": { groups: 2, failing: { share: 0.01, files: /^/ } },
+      "if the disk fills up": { groups: 2, full: 0.01 },
+    };
+
+    test.each(Object.entries(loads))("%s", (name, load) => {
+      const watched = new WatchedCheckpoints();
+      watched.runAll(name, seeds, (seed) => runWithFileCheckpoints(seed, load, watched));
+    });
+
+    test.if(FULL_SUITE)("after a kill or a power cut at every write and sync", () => {
+      const watched = new WatchedCheckpoints();
+      const load = {
+        groups: 1,
+        commits: byTier({ all: 40, long: 200 }),
+        crashes: 1,
+        spanBytesMax: 6_000,
+      };
+      watched.report("every moment", runWithFileCheckpoints(1, load, watched));
+      expect(watched.counts.adopted).toBeGreaterThan(1);
+    });
+
+    test
+      .if(FULL_SUITE)
+      .each<OrderingBug>([
+        "adopts a file that is not synced",
+        "adopts a file whose name is not synced",
+        "removes the replaced file before the adoption is durable",
+        "walks upward, and misses renumbered records",
+      ])("but not if it %s", (bug) => {
+      const watched = new WatchedCheckpoints();
+      using _ = ORDERING_BUGS[bug](watched);
+      expect(() => {
+        for (let seed = 0; seed < 40; seed++) {
+          runWithFileCheckpoints(seed, { groups: 1, crashes: 0.03 }, watched);
+        }
+      }).toThrow(LOST_DATA);
+      watched.report(bug);
+    });
+  },
+);

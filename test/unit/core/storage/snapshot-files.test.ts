@@ -13,6 +13,7 @@ import {
 import { join } from "node:path";
 import { levelChange } from "#core/contracts/interfaces/storage.ts";
 import type { Entry } from "#core/entries/formats/entry.ts";
+import { toBlock } from "#core/entries/formats/entry-block.ts";
 import { unpacked } from "#core/entries/formats/packed-entry.ts";
 import { Replica } from "#core/entries/replica.ts";
 import { snapshotsIn } from "#core/storage/database/data-directory.ts";
@@ -21,6 +22,7 @@ import { snapshotPathOf } from "#core/storage/snapshots/snapshot-directory.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../../support/runner/temporary-directory.ts";
 import { byTier } from "../../../support/runner/tier.ts";
 import { databaseIn, query, refusalOf, remove } from "./node-files.ts";
+import { createOldFile, runOldNode } from "./old-directories.ts";
 import { SnapshotNode } from "./snapshot-node.ts";
 import { changeOf, entriesOf } from "./storage-model.ts";
 
@@ -56,9 +58,11 @@ test("the format of a snapshot file never changes", () => {
     { key: "json", value: '"é"', ...version },
     { key: "€\udc80", value: "\0\xff", type: "bytes", ...metadata, ...version },
   ];
+  const all = [...kept, { key: "gone", value: "1", ...version }];
+  const purge = { group: 0, forgotten: ["gone"] };
   const directory = after((node) => {
-    node.commit(adoption([...kept, { key: "gone", value: "1", ...version }]));
-    node.commit({ group: 0, forgotten: ["gone"] });
+    node.commit(adoption(all));
+    node.commit(purge);
   });
   const numbers = "0000000000007042 000000000000f83f";
   const blocks = [
@@ -72,13 +76,24 @@ test("the format of a snapshot file never changes", () => {
      04000000 1e000000 0000000000000000 0000000000000000 676f6e65 0000 0000`,
   ];
   const padded = blocks.map((block) => block.replace(/\s/g, "").padEnd(2 * 512, "0"));
-  expect(readFileSync(fileIn(directory), "hex")).toBe(padded.join(""));
-  const named = query(
-    directory,
-    "SELECT record -> 'files' FROM groups WHERE group_id = 2147483645",
-  );
-  expect(named).toEqual(['[{"group":0,"name":"1","bytes":1024,"checksum":3749072317}]']);
+  const namedIn = (it: string) =>
+    query(it, "SELECT record -> 'files' FROM groups WHERE group_id = 2147483645");
+  expect(readFileSync(fileIn(directory), "hex")).toBe(padded[0] as string);
+  expect(namedIn(directory)).toEqual([
+    '[{"group":0,"name":"1","bytes":512,"checksum":2880411389}]',
+  ]);
   expect(entriesAfterStart(directory)).toEqual(kept);
+
+  // Release 1.0.0-rc.2 appended the removal to the file.
+  const released = newDirectory();
+  createOldFile(released, 8, []);
+  const adopting = { ...changeOf([]), blocks: [toBlock(all)], adopt: true };
+  runOldNode(released, [[adopting], [purge]], "stop");
+  expect(readFileSync(fileIn(released), "hex")).toBe(padded.join(""));
+  expect(namedIn(released)).toEqual([
+    '[{"group":0,"name":"1","bytes":1024,"checksum":3749072317}]',
+  ]);
+  expect(entriesAfterStart(released)).toEqual(kept);
 });
 
 test("a file that is only staged can be read, and the next start removes it", () => {

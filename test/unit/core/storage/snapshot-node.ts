@@ -1,5 +1,6 @@
 /** A storage with snapshot files, together with the replicas and the row writer of a node. */
 import { randomBelow } from "#base/random.ts";
+import { runAtOnce } from "#base/scheduling/time-slice.ts";
 import { type GroupChange, levelChange } from "#core/contracts/interfaces/storage.ts";
 import type { Entry } from "#core/entries/formats/entry.ts";
 import { toBlock } from "#core/entries/formats/entry-block.ts";
@@ -7,13 +8,14 @@ import { Replica } from "#core/entries/replica.ts";
 import { RowWriter } from "#core/replication/node/row-writer.ts";
 import { contentsOf } from "#core/replication/replica-contents.ts";
 import { snapshotDirectory } from "#core/storage/snapshots/snapshot-directory.ts";
-import { StorageWithFiles } from "#core/storage/snapshots/snapshot-files.ts";
+import { type FileOptions, StorageWithFiles } from "#core/storage/snapshots/snapshot-files.ts";
 import { openSqliteStorage } from "#core/storage/sqlite.ts";
 import type { DiskStorage, SqliteOptions } from "#core/storage/sqlite-storage.ts";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 import { VirtualClock } from "#playground/simulation/virtual-clock.ts";
 import { recordedLog } from "../../../support/stand-ins/recorded-log.ts";
 import { changeOf, type Kept, keptBy } from "./storage-model.ts";
+import type { WatchedCheckpoints } from "./watched-checkpoints.ts";
 
 /** With `inFile`, the storage gets `incoming` as blocks. A model can ignore that. */
 export type FileChange = GroupChange & { readonly inFile?: boolean };
@@ -33,16 +35,24 @@ const groupOn = (clock: VirtualClock) => ({
   afterCommit: (call: () => void) => void clock.after(1, call),
 });
 
+export interface NodeOptions extends Partial<SqliteOptions>, FileOptions {
+  readonly watched?: WatchedCheckpoints | undefined;
+}
+
 export class SnapshotNode {
   readonly rows: DiskStorage;
   readonly files: StorageWithFiles;
   readonly clock = new VirtualClock();
   readonly groups = new Map<number, ReturnType<typeof groupOn>>();
   readonly #writer: RowWriter;
+  /** The changes that the replicas have, and whose commit has failed so far. */
+  readonly #applied = new Set<FileChange>();
 
-  constructor(directory: string, options: Partial<SqliteOptions> = {}) {
+  constructor(directory: string, options: NodeOptions = {}) {
     this.rows = openSqliteStorage({ directory, nodeId: "node", ...options });
-    this.files = new StorageWithFiles(this.rows, snapshotDirectory(directory));
+    if (this.rows.fileCheckpoints) options.watched?.watch(this.rows.fileCheckpoints);
+    this.files = new StorageWithFiles(this.rows, snapshotDirectory(directory, this.rows), options);
+    this.files.replicaOf = (number) => this.groups.get(number)?.replica;
     const { logger } = recordedLog();
     this.#writer = new RowWriter({ ...this, logger, settings: { catchUpBytes: 600 } });
   }
@@ -60,18 +70,32 @@ export class SnapshotNode {
     return keptBy(groups);
   }
 
+  /** As in a node, the replicas change first. */
   commit(...changes: FileChange[]): void {
+    for (const change of changes) if (!this.#applied.has(change)) this.#apply(change);
     for (const group of this.groups.values()) group.isStored = false;
     this.files.commit(changes.map(toStored));
     for (const group of this.groups.values()) group.isStored = true;
-    for (const { incoming = [], forgotten = [], entries = [], ...change } of changes) {
-      const group = this.group(change.group);
-      if (change.clearIncoming) group.staged = new Replica();
-      for (const entry of incoming) group.staged.apply(entry);
-      if (change.adopt) [group.replica, group.staged] = [group.staged, new Replica()];
-      for (const key of forgotten) group.replica.forget(key);
-      for (const entry of entries) group.replica.replace(entry);
+    this.#applied.clear();
+  }
+
+  #apply(change: FileChange): void {
+    const { incoming = [], forgotten = [], entries = [] } = change;
+    const group = this.group(change.group);
+    if (change.clearIncoming) group.staged = new Replica();
+    for (const entry of incoming) group.staged.apply(entry);
+    if (change.adopt) [group.replica, group.staged] = [group.staged, new Replica()];
+    for (const key of forgotten) group.replica.forget(key);
+    // Only `apply` uses the write buffer, and only `replace` stores an older entry.
+    for (const entry of entries) {
+      if (!group.replica.apply(entry)) group.replica.replace(entry);
     }
+    this.#applied.add(change);
+  }
+
+  /** Moves and renumbers the records that removals have left scattered. */
+  compactReplicas(): void {
+    for (const { replica } of this.groups.values()) runAtOnce(replica.compacting());
   }
 
   /** Each step takes a millisecond and writes a few rows. */
@@ -110,4 +134,43 @@ export function snapshotCommits(seed: number): FileChange[][] {
     return { ...writes, clearIncoming, inFile, incoming: some(24, entry), adopt: below(2) === 0 };
   }
   return [[levelChange(5)], ...Array.from({ length: 14 }, () => [change(), ...some(1, change)])];
+}
+
+/**
+ * Commits that mostly go to the log, so that its spans fill up. They write, delete, purge, evict
+ * and flush keys, and some entries are manual or rolled back. Now and then a snapshot arrives.
+ */
+export function sustainedCommits(seed: number, groups: number, length: number): FileChange[][] {
+  const random = createSeededRandom(seed);
+  const below = (limit: number) => randomBelow(random, limit);
+  const keys = Array.from({ length: 120 }, (_, at) => `k${at}`);
+  const someKeys = (share: number) => keys.filter(() => random.next() < share);
+  let newest = 0;
+  function entry(key: string): Entry {
+    const sequence = below(20) === 0 ? 1 + below(newest) : ++newest;
+    const value = `${sequence}`.padEnd(below(100) === 0 ? 1_500 : below(30), "0");
+    if (below(20) === 0) return { key, value, epoch: 0, sequence: below(3) };
+    return { key, value: below(8) === 0 ? undefined : value, epoch: 1, sequence };
+  }
+  const writes = (group: number, share: number) => ({ group, entries: someKeys(share).map(entry) });
+  function change(): FileChange {
+    const [group, kind] = [below(groups), below(100)];
+    if (kind < 1) {
+      const incoming = someKeys(0.5).map((key) => ({
+        key,
+        value: "1",
+        epoch: 1,
+        sequence: ++newest,
+      }));
+      return { group, clearIncoming: true, incoming, inFile: below(3) > 0, adopt: true };
+    }
+    if (kind < 3) return { group, forgotten: keys };
+    if (kind < 10) return { group, forgotten: someKeys(0.5) };
+    if (kind < 18) return writes(group, 0.4);
+    if (kind < 28) return { ...changeOf([], newest), group };
+    return { ...writes(group, 0.02), forgotten: someKeys(0.01) };
+  }
+  const first = Array.from({ length: groups }, (_, it) => ({ ...changeOf([]), ...writes(it, 1) }));
+  const rest = Array.from({ length }, () => (below(4) === 0 ? [change(), change()] : [change()]));
+  return [[levelChange(7), ...first], ...rest];
 }

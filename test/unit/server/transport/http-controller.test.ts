@@ -52,6 +52,14 @@ describe("a heartbeat", () => {
     expect(error).toMatchObject({ code: "id_taken", message: "The id w1 is taken." });
   });
 
+  test("that an old controller takes for an older worker's says to upgrade all nodes", async () => {
+    const body = { error: "upgrade_first", message: "Upgrade w1." };
+    const answers = [{ ...body, reason: "upgrade_first" }, body];
+    const port = controller(() => Response.json(answers.shift(), { status: 409 }));
+    expect((await failureOf(port)).message).toContain("stop all nodes, upgrade them all");
+    expect((await failureOf(port)).message).toBe("Upgrade w1.");
+  });
+
   test("that gets an unknown code is refused only if the status blames the worker", async () => {
     const body = { error: "of_tomorrow", message: "Do this." };
     const refused = await failureOf(controller(() => Response.json(body, { status: 409 })));

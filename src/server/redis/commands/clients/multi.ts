@@ -120,7 +120,8 @@ async function execute(_: Args, client: Client): Promise<Reply> {
     throw new ReplyError("EXECABORT Transaction discarded because of previous errors.");
   }
   for (const { command, args } of queue.commands) {
-    const prepared = "prepare" in command ? command.prepare?.(args, client) : undefined;
+    const isOnKeys = command.kind === "plan" || command.kind === "view";
+    const prepared = isOnKeys ? undefined : command.prepare?.(args, client);
     if (prepared !== undefined) await prepared;
   }
   const steps = stepsOf(queue, client);

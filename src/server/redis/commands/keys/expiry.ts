@@ -125,10 +125,10 @@ function expiryTime(unitMs: number): Command {
 }
 
 function expire(name: string, unit: TimeUnit): Command {
-  return planWrite(-3, (key, [, , time = "", ...options]) => {
-    const asked = testsOf(options);
-    const ttlMs = toExpiry(time, unit, name);
-    const tests = asked.map((is) => ({ key, is, ttlMs }));
+  return planWrite(-3, (key, args) => {
+    const asked = args.length > 3 ? testsOf(args.slice(3)) : undefined;
+    const ttlMs = toExpiry(args[2] ?? "", unit, name);
+    const tests = asked?.map((is) => ({ key, is, ttlMs })) ?? [{ key, is: "present", ttlMs }];
     return { operations: guarded(tests, [renewal(key, ttlMs)]), reply: whetherDone };
   });
 }
@@ -146,5 +146,5 @@ function testsOf(options: Args): KeyTest["is"][] {
   if (tests.has("sooner") && tests.has("later")) {
     fail("GT and LT options at the same time are not compatible");
   }
-  return tests.size === 0 ? ["present"] : [...tests];
+  return [...tests];
 }

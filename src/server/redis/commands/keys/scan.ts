@@ -171,7 +171,9 @@ async function walk(client: Client, range: Range, take: (page: readonly string[]
 }
 
 /** Returns undefined if the pages will not come from a local replica with all earlier writes. */
-async function keysAtStart({ keyspace, database, token }: Client, prefix: string) {
+async function keysAtStart({ keyspace, database, token, server }: Client, prefix: string) {
+  // Wait before the start, or each key that is written during the sort would have to be remembered.
+  await keyspace.sourceHere([])?.replica.indexes.untilKeyOrder(server.clock.scheduler.pacer);
   await keyspace.passBarrier();
   const source = keyspace.sourceHere([]);
   const prefixes = [prefix, token?.prefix ?? ""].map((one) => storedPrefix(database, one));

@@ -237,13 +237,14 @@ function flagsOf(command: NamedCommand): string[] {
   const isOnKeys = kind === "plan" || kind === "view";
   const lists = kind === "node" && command.inMulti === "lists";
   const flags = {
-    write: needs === "write" && (isOnKeys || "planInMulti" in command),
+    write:
+      needs === "write" && (isOnKeys || (kind === "node" && command.planInMulti !== undefined)),
     readonly: needs === "read" && (isOnKeys || lists),
     denyoom: needs === "write" && isOnKeys && !removes,
     admin: needs === "admin",
     pubsub: ownCategoriesOf(command).includes("pubsub"),
     noscript: !runsInScripts(command),
-    blocking: "blocking" in command,
+    blocking: kind === "view" && command.blocking !== undefined,
     fast: command.fast,
     no_auth: needs === "nothing",
     movablekeys: /numkeys|STREAMS|STORE key|BY pattern/.test(syntax),

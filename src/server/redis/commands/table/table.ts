@@ -13,21 +13,14 @@ import { adviceFor } from "./refusals.ts";
 /** How many characters of the client's arguments an error message quotes. */
 const QUOTED_MAX = 128;
 
-/**
- * Defaults for what a row may leave out. They give all commands the same fields, and so fewer
- * object shapes for the runtime.
- */
+/** Defaults for what a row may leave out. */
 const DEFAULTS = {
   summary: "",
   syntax: "",
   since: "",
   group: "server",
-  categories: undefined,
   fast: false,
-  flags: undefined,
-  keyFlags: undefined,
   removes: false,
-  stores: undefined,
 } as const;
 
 const BY_NAME = new Map<string, NamedCommand>();
@@ -40,7 +33,15 @@ const AS_WRITTEN = new Map<string, NamedCommand | undefined>();
 
 const TABLE = { commands: BY_NAME, parents: PARENTS, names: NAMES, find: findCommand };
 const OWN = { ...commandsAbout(TABLE), ...commandsAboutCategories(TABLE) };
-for (const [name, row] of Object.entries({ ...CATALOG, ...OWN })) add(name, row);
+const ROWS = { ...CATALOG, ...OWN };
+/**
+ * Every command gets the fields of all rows, if only as undefined. With one object shape, the
+ * runtime reads a field without a lookup, however many kinds of commands a node serves.
+ */
+const BLANK: object = Object.fromEntries(
+  Object.values(ROWS).flatMap((row) => Object.keys(row).map((field) => [field, undefined])),
+);
+for (const [name, row] of Object.entries(ROWS)) add(name, row);
 for (const name of NAMES) {
   if (PARENTS.has(name)) addHelp(name);
   else AS_WRITTEN.set(name, BY_NAME.get(name)).set(name.toUpperCase(), BY_NAME.get(name));
@@ -57,7 +58,7 @@ function add(name: string, row: Commands[string]): void {
   );
   NAMES.add(first);
   if ("helpSince" in row) PARENTS.set(name, row);
-  if ("kind" in row) BY_NAME.set(name, { typed: asTyped(name), ...DEFAULTS, ...row });
+  if ("kind" in row) BY_NAME.set(name, { ...BLANK, typed: asTyped(name), ...DEFAULTS, ...row });
 }
 
 /** Adds commands that only this process has. Returns a function that removes them. */

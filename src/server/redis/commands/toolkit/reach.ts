@@ -44,6 +44,6 @@ export function reach(key: string, session: Session, view: View): string {
 
 /** Like `reach`, but forgets the command's other checked keys, so that a million take no memory. */
 export function reachOnly(key: string, session: Session, view: View): string {
-  view.checked.reset("");
+  view.checked.clear();
   return reach(key, session, view);
 }

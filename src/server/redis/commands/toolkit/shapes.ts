@@ -127,11 +127,12 @@ export function atNode(
 
 /** Returns operations that run only if all tests pass. */
 export function guarded(tests: readonly KeyTest[], operations: readonly Operation[]): Operation[] {
-  const last = tests.length + operations.length - 1;
-  return [
-    ...tests.map((test, at) => ({ do: "test" as const, ...test, guards: last - at })),
-    ...operations,
-  ];
+  const all: Operation[] = [];
+  let guards = tests.length + operations.length;
+  for (const { key, is, ttlMs } of tests)
+    all.push({ do: "test", key, is, ttlMs, guards: --guards });
+  for (const operation of operations) all.push(operation);
+  return all;
 }
 
 /** Replies 1 if the guarded operations ran, or else 0. */

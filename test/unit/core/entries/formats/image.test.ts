@@ -107,7 +107,7 @@ test.each(COUNTS)("the image equals the rows, before and after %d more writes", 
     const change = changer(seed, count);
     let replica = new Replica();
     for (let restart = 0; restart < 4; restart++) {
-      const loaded = runAtOnce(loadInSteps(replica.all())).take();
+      const loaded = runAtOnce(loadInSteps({ entries: replica.all() })).take();
       replica = throughImage(replica);
       expect(contentsOf(replica)).toEqual(contentsOf(loaded));
       change([replica, loaded]);
@@ -158,7 +158,8 @@ test.each(SIZES)(
         const { received, blocks } = throughPieces(replica, pieceBytes);
         expectSame(received, replica);
         for (const file of [blocks, [...replica.blocks()], [toBlock([...replica.all()])]]) {
-          expectSame(runAtOnce(loadInSteps([], file.values().flatMap(entriesIn))).take(), replica);
+          const stored = { entries: [], file: file.values().flatMap(entriesIn) };
+          expectSame(runAtOnce(loadInSteps(stored)).take(), replica);
         }
       }
     });
@@ -176,7 +177,7 @@ test.each(SIZES)("removals and older rows override a file of %d writes", async (
     const file = [...replica.blocks(), toBlock(removals)].values().flatMap(entriesIn);
     for (const { key } of removals) replica.forget(key);
     for (const entry of older.all()) replica.replace(entry);
-    expectSame(runAtOnce(loadInSteps(older.all(), file)).take(), replica);
+    expectSame(runAtOnce(loadInSteps({ entries: older.all(), file })).take(), replica);
   });
 });
 

@@ -98,3 +98,18 @@ test("a large value that is not held back is released without ever being decoded
   expect(decode).not.toHaveBeenCalled();
   expect(() => value.toString()).toThrow("after their last reader");
 });
+
+test("a turn is held back only if the next one is likely to take it along", async () => {
+  const { group, holders, write } = await startGroup();
+  async function writeAfter(gapMs: number, key: string) {
+    await group.clock.advance(gapMs);
+    return (await write(key)).length;
+  }
+  const gapMs = 0.6 * THRIFT_WINDOW_MS;
+  for (const key of ["a", "b", "c"]) {
+    expect(await writeAfter(gapMs, key)).toBe(3);
+    expect(await writeAfter(gapMs, `after ${key}`)).toBe(5);
+    expect(holders(key)).toHaveLength(5);
+  }
+  expect(await writeAfter(THRIFT_WINDOW_MS, "late")).toBe(5);
+});

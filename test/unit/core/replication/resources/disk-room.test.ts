@@ -4,6 +4,7 @@ import { poll } from "#base/clock.ts";
 import { silentLogger } from "#base/logging/log.ts";
 import { costOf, type DiskUse, reserveFor } from "#core/contracts/interfaces/disk-space.ts";
 import { RecordedRefusal } from "#core/contracts/requests/retry-slot.ts";
+import { Timing } from "#core/contracts/requests/timing.ts";
 import { DiskRoom } from "#core/replication/resources/disk-room.ts";
 import { createMemoryStorage } from "#core/storage/memory.ts";
 import { kvErrorOf } from "../../../../support/checks/kv-error.ts";
@@ -78,6 +79,15 @@ test("a repeated write that is refused waits for room to record that", async () 
   const repeat = async () =>
     node.group.leader?.engine.execute({ conditions: [], operations, attempt });
   expect(await group.outcome(kvErrorOf(repeat))).toBeInstanceOf(RecordedRefusal);
+});
+
+test("a transaction that several clients share is not counted as a refused write", async () => {
+  const { group, refusal, status } = await startWith({ freeBytes: RESERVE_BYTES });
+  await refusal("a");
+  const operations = ["b", "c"].map((key) => ({ do: "put", key, value: VALUE }) as const);
+  const engine = group.leader.node.group.leader?.engine;
+  expect(engine?.executeAtOnce({ conditions: [], operations }, new Timing())).toBeUndefined();
+  expect(status()?.refusedWrites).toBe(1);
 });
 
 test("data that is deleted right after the commit before a pass is worth another", async () => {

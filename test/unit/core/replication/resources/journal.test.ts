@@ -60,6 +60,14 @@ describe("a turn that collects client writes", () => {
     await passes(4, 0);
     expect(ends).toEqual([]);
   });
+
+  test("ends at once, and only once, if a stop asks for that", async () => {
+    journal.gather(participant);
+    journal.endTurnNow();
+    journal.stop();
+    await passes(4, 0);
+    expect(ends).toEqual([0]);
+  });
 });
 
 test("any other turn ends in the iteration that started it", async () => {

@@ -1,5 +1,6 @@
 /** What becomes of a forwarded call, and when its link is opened and closed. */
 import { describe, expect, spyOn, test } from "bun:test";
+import { ReceivedBytes } from "#base/encoding/received-bytes.ts";
 import { KvError, refusal } from "#base/errors.ts";
 import { RecordedRefusal } from "#core/contracts/requests/retry-slot.ts";
 import type { TransactionAnswer } from "#core/contracts/requests/transaction.ts";
@@ -46,6 +47,18 @@ describe("a call", () => {
     expect(second).toMatchObject({ answer: { acks: 2, node: "callee" } });
     slow.resolve({ ...DONE, acks: 3 });
     expect(await world.outcome(first)).toMatchObject({ answer: { acks: 3, node: "callee" } });
+  });
+
+  test("keeps a large value until it ends, although its request has ended earlier", async () => {
+    const world = new CallWorld();
+    world.startCallee();
+    const value = new ReceivedBytes();
+    value.addText("v".repeat(20_000));
+    const operations = [{ do: "put", key: "k", value, type: "string" }] as const;
+    const sending = world.caller.execute(TO, { conditions: [], operations });
+    value.release();
+    expect((await world.outcome(sending)).kind).toBe("answer");
+    expect(() => value.toString()).toThrow("after their last reader");
   });
 
   test("learns of a replay", async () => {

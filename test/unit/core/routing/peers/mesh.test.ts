@@ -196,6 +196,25 @@ describe("messages in a group", () => {
     expect(first.received).toEqual([]);
   });
 
+  test.each([
+    ["unread", "publishes before it learns of that", true],
+    ["closed", "publishes nothing", false],
+  ])("end as %s if a removed member %s", async (end, _, publishes) => {
+    let isRemoved = false;
+    const { pass, first, second } = await group({ hasRemoved: (slot) => isRemoved && slot === 2 });
+    const ends: string[] = [];
+    first.mesh.watchLinks({ heard() {}, ended: (_from, how) => void ends.push(how) });
+    await second.names();
+    isRemoved = true;
+    // A node sends its status ahead of its first published message.
+    second.mesh.tellEach("subscriptions", () => ["status"]);
+    await pass(100);
+    if (publishes) second.mesh.broadcast("publish", ["late"]);
+    expect(await second.names()).toEqual(["leader"]);
+    await pass(5_000);
+    expect([ends, first.received, first.mesh.links]).toEqual([[end], [], 0]);
+  });
+
   test("arrive once at a node that has two addresses, and never at their sender", async () => {
     const addresses = () => ["http://follower1", "http://follower2", "http://alias"];
     const { world, first, second } = await group({ addresses });

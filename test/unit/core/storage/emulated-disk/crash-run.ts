@@ -33,6 +33,10 @@ export interface CrashRunOptions<Changes> {
   readonly seed: number;
   /** Replaces POWER_CUTS. */
   readonly powerCuts?: number | undefined;
+  /** The probability that a disk event also leaves the directory of a killed process to check. */
+  readonly kills?: number;
+  /** The probability of a kill, and that of a stop, after each commit. */
+  readonly restarts?: number;
 }
 
 /** The disk is fixed after this many failures in a row. */
@@ -47,11 +51,13 @@ export class CrashRun<Changes> {
   /** The states that recovery may find now. */
   #possible: readonly unknown[];
   #store: OpenStore<Changes> | undefined;
-  /** The directories left by power cuts. They are checked when no operation is in progress. */
+  /** The directories left by crashes. They are checked when no operation is in progress. */
   #left: { readonly directory: string; readonly possible: readonly unknown[] }[] = [];
   disk: EmulatedDisk;
   /** The number of failed syncs. */
   failures = 0;
+  /** The number of directories that power cuts and kills have left to check. */
+  crashes = 0;
 
   constructor(options: CrashRunOptions<Changes>) {
     this.#options = options;
@@ -61,12 +67,13 @@ export class CrashRun<Changes> {
   }
 
   run(commits: readonly Changes[]): void {
+    const { restarts = 0.1 } = this.#options;
     try {
       this.#start();
       for (const changes of commits) {
         this.#commit(changes);
-        if (this.#chance(0.1)) this.#kill();
-        if (this.#chance(0.1)) this.#end();
+        if (this.#chance(restarts)) this.#kill();
+        if (this.#chance(restarts)) this.#end();
         if (this.#store === undefined) this.#start();
         this.#look();
       }
@@ -147,6 +154,8 @@ export class CrashRun<Changes> {
   #watched(disk: EmulatedDisk): EmulatedDisk {
     disk.onMoment = () => {
       if (this.#chance(this.#options.powerCuts ?? POWER_CUTS)) this.#cutPower();
+      const { kills } = this.#options;
+      if (kills && this.#chance(kills)) this.#leave((directory) => disk.moveTo(directory));
     };
     disk.onFailure = () => {
       this.failures += 1;
@@ -155,8 +164,13 @@ export class CrashRun<Changes> {
   }
 
   #cutPower(): void {
+    this.#leave((directory) => this.disk.cutPower(directory));
+  }
+
+  #leave(fill: (directory: string) => void): void {
     const directory = this.#options.newDirectory();
-    this.disk.cutPower(directory);
+    fill(directory);
+    this.crashes += 1;
     this.#left.push({ directory, possible: this.#possible });
   }
 

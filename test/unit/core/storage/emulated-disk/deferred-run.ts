@@ -4,8 +4,10 @@
  */
 import { expect } from "bun:test";
 import { fstatSync, readdirSync, rmSync } from "node:fs";
+import { crc32 } from "node:zlib";
 import { attempt } from "#base/attempt.ts";
 import { type Random, randomBelow } from "#base/random.ts";
+import { runAtOnce } from "#base/scheduling/time-slice.ts";
 import { levelChange, StorageError } from "#core/contracts/interfaces/storage.ts";
 import { emptyRecord } from "#core/contracts/protocol/group-record.ts";
 import type { Entry } from "#core/entries/formats/entry.ts";
@@ -13,7 +15,7 @@ import type { DeferredSyncs } from "#core/storage/disk/deferral.ts";
 import { Syncs } from "#server/redis-server/files/syncs.ts";
 import { recordedLog } from "../../../../support/stand-ins/recorded-log.ts";
 import { compactEndlessly, EAGER } from "../node-files.ts";
-import { SnapshotNode } from "../snapshot-node.ts";
+import { type FileChange, type NodeOptions, SnapshotNode } from "../snapshot-node.ts";
 import { EmulatedDisk } from "./disk.ts";
 import { SyncThread } from "./sync-thread.ts";
 
@@ -22,6 +24,11 @@ const RECORD = { ...emptyRecord("disk"), led: 1, promised: 1 };
 
 /** The sequence number of each key. Each commit also writes the key `last`. */
 type State = Record<string, number>;
+
+export interface DeferredOptions extends NodeOptions {
+  /** How many groups share the keys. */
+  readonly groups?: number;
+}
 
 export class DeferredRun {
   readonly thread = new SyncThread();
@@ -34,6 +41,7 @@ export class DeferredRun {
   powerCuts = 0;
   readonly #random: Random;
   readonly #newDirectory: () => string;
+  readonly #options: DeferredOptions;
   #compact!: ReturnType<typeof compactEndlessly>;
   /** By the commit's sequence number. */
   readonly #states: State[] = [{}];
@@ -42,7 +50,8 @@ export class DeferredRun {
   readonly #untold = new Map<number, number>();
   readonly #left: { directory: string; least: number; most: number }[] = [];
 
-  constructor(newDirectory: () => string, random: Random) {
+  constructor(newDirectory: () => string, random: Random, options: DeferredOptions = {}) {
+    this.#options = options;
     this.#random = random;
     this.#newDirectory = newDirectory;
     this.disk = this.#watched(new EmulatedDisk(newDirectory(), random));
@@ -64,23 +73,52 @@ export class DeferredRun {
   /** `loaded` are the keys of a snapshot file, as after the load of an RDB file. */
   begin(loaded: readonly string[] = []): void {
     this.#start();
-    const incoming = this.#next(loaded, 300);
-    const adoption = { incoming, inFile: loaded.length > 0, adopt: true };
-    this.node.commit(levelChange(7), { group: 0, record: RECORD, ...adoption });
-    this.#confirmed = 1;
+    this.load(loaded);
+  }
+
+  /** Replaces all keys with these, in snapshot files. */
+  load(keys: readonly string[]): void {
+    const entries = this.#next(keys, 300, Object.keys(this.#states.at(-1) as State));
+    const adoptions = this.#byGroup({ entries, forgotten: [] }).map(({ group, entries }) => {
+      return { group, record: RECORD, incoming: entries, inFile: keys.length > 0, adopt: true };
+    });
+    this.#store([levelChange(7), ...adoptions]);
+    this.#confirmed = this.#states.length - 1;
     this.commit([]);
   }
 
-  /** Retries as the journal does. */
   commit(keys: readonly string[], { bytes = 500, forgotten = [] as string[] } = {}): void {
-    const change = { group: 0, forgotten, entries: this.#next(keys, bytes, forgotten) };
-    while (!succeeds(() => this.node.commit(change)));
-    this.syncs.committed([change]);
+    const changes = this.#byGroup({ forgotten, entries: this.#next(keys, bytes, forgotten) });
+    this.#store(changes);
+    this.syncs.committed(changes);
     if (this.syncs.mode === "always") this.#confirmed = this.#states.length - 1;
+  }
+
+  /** Retries as the journal does. */
+  #store(changes: FileChange[]): void {
+    while (!succeeds(() => this.node.commit(...changes)));
+  }
+
+  #byGroup({ entries, forgotten }: { entries: Entry[]; forgotten: string[] }) {
+    const { groups = 1 } = this.#options;
+    return Array.from({ length: groups }, (_, group) => {
+      const isOwn = (key: string) => crc32(key) % groups === group;
+      const own = entries.filter(({ key }) => isOwn(key));
+      return { group, entries: own, forgotten: forgotten.filter(isOwn) };
+    });
   }
 
   checkpointAhead(): void {
     succeeds(() => this.node.rows.checkpointAhead());
+  }
+
+  /** Empties the log, writes the rows of the snapshot files, and releases those. */
+  returnToRows(): void {
+    succeeds(() => runAtOnce(this.node.rows.space.settling()));
+    for (let step = 0; step < 20; step++) {
+      this.thread.runAll();
+      this.node.writeRows(1);
+    }
   }
 
   compact(steps: number): void {
@@ -154,7 +192,7 @@ export class DeferredRun {
 
   #start(): State {
     this.node?.rows.close();
-    this.node = new SnapshotNode(this.disk.directory, OPTIONS);
+    this.node = new SnapshotNode(this.disk.directory, { ...OPTIONS, ...this.#options });
     const { rows, clock } = this.node;
     const state = stateOf(this.node);
     const syncs = new Syncs();
@@ -184,8 +222,7 @@ export function stateIn(directory: string): State {
 }
 
 function stateOf(node: SnapshotNode): State {
-  node.load();
-  const entries = [...node.group(0).replica.all()];
+  const entries = node.load().flatMap(({ entries }) => entries);
   return Object.fromEntries(entries.map(({ key, sequence }) => [key, sequence]));
 }
 

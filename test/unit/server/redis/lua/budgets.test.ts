@@ -50,7 +50,7 @@ describe("the time budget stops", () => {
   });
 
   test("a long compilation", () => {
-    const script = scriptOf("do local a = 1 end ".repeat(100_000));
+    const script = scriptOf("a = a ".repeat(1_000_000));
     expect(budgetThatStops(lua, () => lua.compile(script, 0))).toBe("time");
   });
 
