@@ -365,6 +365,9 @@ module.exports = {
         // Pure helpers shared with the server, such as key placement and the backup format.
         "^src/core/contracts/(protocol/placement|interfaces/forward-port|api/backup)\\.ts$",
         "^src/server/contracts/(quorum-risk|top/sample)\\.ts$",
+        // The format of an archive's lines, with its positions, packed members and pieces.
+        "^src/core/(contracts/api/changes|watching/token)\\.ts$",
+        "^src/core/entries/(collections/packed-members|formats/chunks)\\.ts$",
         // The limits of keys and TTLs, which an import checks before it writes.
         "^src/core/contracts/requests/(keys|transaction|idempotency-key)\\.ts$",
         // The forms of members, which backups, exports and imports read and write.

@@ -44,6 +44,7 @@ install_conda_environments() {
   install_conda_packages docket docket pydocket=0.18 python=3.11 redis-py=7.4 || return
   install_conda_packages deno deno deno=2 || return
   install_conda_packages helm helm kubernetes-helm=4 || return
+  install_conda_packages seaweedfs weed seaweedfs=4 || return
   # These stay out of PATH, where they would hide Debian's Redis 7.0.
   install_conda_packages redis7 redis-server redis-server=7.4 || return
   install_conda_packages redis8 redis-server redis-server=8.8 || return
@@ -67,6 +68,7 @@ if command -v micromamba >/dev/null; then
   export TEST_REDIS_8="$conda_root/redis8/bin/redis-server"
   export TEST_VALKEY="$conda_root/valkey/bin/valkey-server"
   PATH="$PATH:$conda_root/deno/bin:$conda_root/helm/bin:$conda_root/kubernetes/bin"
+  PATH="$PATH:$conda_root/seaweedfs/bin"
 fi
 if command -v apt-get >/dev/null; then install_debian_packages; fi
 [ -z "$conda_install" ] || wait "$conda_install"

@@ -72,6 +72,7 @@ const TIMERS = {
   "core/replication/node/inbound-links.ts": 1,
   "core/replication/node/quorum-setting.ts": 2,
   "core/storage/etcd/client.ts": 1,
+  "core/watching/change-stream.ts": 1,
   "core/watching/waiters.ts": 1,
   "core/worker/watching/cluster-snapshot.ts": 1,
   "core/worker/watching/lagging.ts": 1,

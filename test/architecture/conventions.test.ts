@@ -1,7 +1,7 @@
 /** Project conventions that neither the linter nor the dependency checker can enforce. */
 import { describe, expect, test } from "bun:test";
 import { dirname, join } from "node:path";
-import { RUNTIME_ENVIRONMENT } from "#tools/lab/cluster/runtime-environment.ts";
+import { LATE_OPTIMIZATION, RUNTIME_ENVIRONMENT } from "#tools/lab/cluster/runtime-environment.ts";
 import { filesIn, linesWhere, read, withoutComments } from "./sources.ts";
 
 const COLUMNS = 100;
@@ -190,6 +190,14 @@ describe("project conventions", () => {
     for (const [name, text] of Object.entries(RUNTIME_ENVIRONMENT)) {
       expect(read(file)).toContain(`\nENV ${name}=${text}\n`);
     }
+  });
+
+  test("each node of the lab's Compose file postpones the last compiler tier", () => {
+    const { services } = Bun.YAML.parse(read("docker-compose.yml")) as {
+      services: Record<string, { environment: object }>;
+    };
+    const environments = Object.values(services).map(({ environment }) => environment);
+    expect(environments).toMatchObject(new Array(6).fill(LATE_OPTIMIZATION));
   });
 
   test("the Compose files avoid keys that docker-compose 1 rejects, such as `name:`", () => {

@@ -96,6 +96,13 @@ describe("the commands with a partitioned cluster of four", () => {
     },
   );
 
+  test("backup --follow is refused, and the controller does not refer it to a worker", async () => {
+    for (const node of [cluster.url, cluster.worker(1)]) {
+      const finished = await runKvnode(["backup", "--follow", makeDirectory(), "--node", node]);
+      expectExit(finished, 2, "a partitioned cluster, which has no archives");
+    }
+  });
+
   test("check reports that all replicas are equal", async () => {
     const { code, stdout } = await runKvnode(["check", "--node", cluster.worker(1)]);
     const expectedMessage = "All 16 partitions are equal in all 48 replicas: 19 keys.";

@@ -8,7 +8,7 @@ const BATCH = 1000;
 const WRITERS = 4;
 const SAMPLES = 4;
 
-function keysOf(batch: number, total: number): string[] {
+export function keysOf(batch: number, total: number): string[] {
   return times(Math.min(BATCH, total - batch * BATCH), (index) => `bulk/{${batch}}${index}`);
 }
 

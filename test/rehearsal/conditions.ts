@@ -12,9 +12,18 @@ export class Interruption extends Error {
   }
 }
 
+/** What a connection listens to, which decides when a node may disconnect it. */
+export interface Subscription {
+  readonly getsNotifications?: boolean;
+  /** The nodes at which its messages are published. Removing one of them may lose a message. */
+  readonly publishers?: ReadonlySet<Machine>;
+}
+
 export class Conditions {
   /** Nodes that are being stopped, started or removed. They may refuse requests and disconnect. */
   readonly leaving = new Set<Machine>();
+  /** Nodes that are being removed. The others refuse their messages from some moment on. */
+  readonly removed = new Set<Machine>();
   /** A node was killed, so any node may fail a request. */
   hasCrash = false;
   /** Writes that are acknowledged now may be missing later. */
@@ -26,6 +35,7 @@ export class Conditions {
 
   reset(): void {
     this.leaving.clear();
+    this.removed.clear();
     this.hasCrash = false;
     this.mayLoseWrites = false;
   }
@@ -45,10 +55,11 @@ export class Conditions {
    * Any node disconnects the subscribers to notifications if a handover runs out of time for the
    * pending writes, which can happen on a busy machine.
    */
-  ofDisconnect(machine: Machine, getsNotifications = false): Error {
+  ofDisconnect(machine: Machine, { getsNotifications, publishers }: Subscription): Error {
     const message = `${machine.id} closed the connection`;
     const mayClose = getsNotifications ? !this.isCalm : this.hasCrash || this.leaving.has(machine);
-    return mayClose ? new Interruption(message, "indeterminate") : new Error(message);
+    const mayMiss = publishers !== undefined && !this.removed.isDisjointFrom(publishers);
+    return mayClose || mayMiss ? new Interruption(message, "indeterminate") : new Error(message);
   }
 
   /** The TypeScript client retries at other nodes, so only a crash may reach its caller. */

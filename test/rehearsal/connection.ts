@@ -1,17 +1,16 @@
 /** A RESP3 client that never repeats a command. After a failure, it connects to another node. */
 import { encode, Wire } from "../redis/wire.ts";
-import type { Conditions } from "./conditions.ts";
+import type { Conditions, Subscription } from "./conditions.ts";
 import type { Machine } from "./deployment.ts";
 
 /** A map is a list of keys and values in turn. */
 export type Reply = string | number | null | Reply[];
 
-export interface ConnectionOptions {
+export interface ConnectionOptions extends Subscription {
   /** Commands for each new connection, such as `SELECT 1`. */
   readonly setup?: readonly string[];
   /** Replaces the application's token, which has a prefix. */
   readonly holder?: "write";
-  readonly getsNotifications?: boolean;
   readonly onPush?: (push: Reply[]) => void;
   readonly onClose?: () => void;
 }
@@ -32,6 +31,8 @@ interface Link {
 }
 
 export class Connection {
+  /** The nodes that this connection has used. */
+  readonly machines = new Set<Machine>();
   readonly #target: Target;
   readonly #options: ConnectionOptions;
   #link: Link | undefined;
@@ -57,6 +58,7 @@ export class Connection {
   async #open(): Promise<Link> {
     const { ca, token, nextMachine } = this.#target;
     const machine = nextMachine();
+    this.machines.add(machine);
     const wire = new Wire(machine.redisPort, { ca });
     const link: Link = { wire, machine, waiting: [], isClosed: false };
     this.#link = link;
@@ -76,7 +78,7 @@ export class Connection {
     if (raw !== "" && !raw.startsWith("-")) return parse(raw);
     this.close();
     const { conditions } = this.#target;
-    if (raw === "") throw conditions.ofDisconnect(link.machine, this.#options.getsNotifications);
+    if (raw === "") throw conditions.ofDisconnect(link.machine, this.#options);
     throw conditions.ofReply(raw.slice(1, -2), link.machine);
   }
 

@@ -9,7 +9,12 @@ import { partitionSeed, scoreOf, workerSeed } from "#core/contracts/protocol/pla
 import { Credentials } from "../support/processes/credentials.ts";
 import { freePort } from "../support/processes/free-port.ts";
 import { GuardedNodes } from "../support/processes/guarded-nodes.ts";
-import { type Finished, type GroupNode, runKvnode } from "../support/processes/kvnode-process.ts";
+import {
+  type Finished,
+  type GroupNode,
+  type KvnodeProcess,
+  startKvnode,
+} from "../support/processes/kvnode-process.ts";
 import { FAST_ROOT } from "../support/runner/temporary-directory.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
 import { eventually } from "./eventually.ts";
@@ -156,12 +161,17 @@ export class Deployment implements AsyncDisposable {
     return answer.body;
   }
 
-  /** Runs a command line as an administrator, and checks its exit code. */
-  async kvnode(line: string, expectedCode = 0): Promise<Finished> {
+  /** Starts a command line as an administrator. */
+  begin(line: string): KvnodeProcess {
     const { tokens, tls } = this.credentials;
     const env = { KVNODE_TOKEN: tokens.admin, KVNODE_CA: tls.TLS_CA, ...this.network?.names.env };
     this.announce(`kvnode ${line}`);
-    const end = await runKvnode(line.split(" "), { env, cwd: this.directory });
+    return startKvnode(line.split(" "), { env, cwd: this.directory });
+  }
+
+  /** Runs a command line as an administrator, and checks its exit code. */
+  async kvnode(line: string, expectedCode = 0): Promise<Finished> {
+    const end = await this.begin(line).finished;
     const output = `kvnode ${line} exited with ${end.code}:\n${end.stdout}${end.stderr}`;
     assert.equal(end.code, expectedCode, output);
     return end;

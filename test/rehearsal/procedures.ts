@@ -15,6 +15,7 @@ import { eventually } from "./eventually.ts";
 import { STREAM } from "./features/consumer-group.ts";
 import { stop } from "./judges.ts";
 import { HANG_MS } from "./size.ts";
+import { undoBadDeploy } from "./undo.ts";
 
 export type Procedure = (deployment: Deployment, application: Application) => Promise<void>;
 
@@ -22,6 +23,7 @@ export const PROCEDURES: readonly Procedure[] = [
   inspect,
   rollingRestart,
   backUpAndRestore,
+  undoBadDeploy,
   replaceMember,
   failover,
   loseTwoMachines,
@@ -88,6 +90,7 @@ async function replaceMember(deployment: Deployment, application: Application): 
   const [old, added] = [await deployment.leader(), deployment.newMachine("db4")];
   const others = deployment.machines.filter((machine) => machine !== old);
   application.conditions.leaving.add(old);
+  application.conditions.removed.add(old);
   using files = watchSnapshotFiles(deployment.dataDirectoryOf(added));
   deployment.start(added);
   if (deployment.controller) {

@@ -25,6 +25,20 @@ function start(line: string, as: Holder | undefined, node = at.follower) {
   return startKvnode(line.split(" "), { cwd, env });
 }
 
+/** Gives each role its own write to undo. Resolves with the time of the archive's base. */
+async function archiveWrites(): Promise<string> {
+  const writer = start("backup --follow archive", "read");
+  const since = () => /Following the changes since (\S+)\./.exec(writer.stderr())?.[1];
+  await waitUntil(since, { what: "the archive's base" });
+  for (const role of ["read", "write"]) await start(`put undo/${role} 1`, "write").finished;
+  const isStored = async () =>
+    (await start("history archive undo/write", "read").finished).code === 0;
+  await waitUntil(isStored, { what: "the archive to have the writes" });
+  await writer.stop();
+  return `${since()}`;
+}
+
+let undoFrom = "";
 beforeAll(async () => {
   const follower = nodes.start({ ...credentials.env, ROLE: "follower" });
   const leader = nodes.start({ ...credentials.env, FOLLOWERS: follower.url });
@@ -36,6 +50,7 @@ beforeAll(async () => {
   writeFileSync(join(cwd, "batch.json"), '{"do":[{"put":"app/b","value":1}]}');
   await start("backup empty.kvbackup", "read").finished;
   await start("put app/a 1 --idempotency-key first", "app").finished;
+  undoFrom = await archiveWrites();
 });
 afterAll(() => nodes[Symbol.asyncDispose]());
 
@@ -71,8 +86,12 @@ const BELOW = { read: undefined, write: "read", admin: "write" } as const;
 
 async function outcomeOf(name: string, as: Holder | undefined): Promise<string> {
   const node = { drain: at.controller, restore: at.worker, promote: at.leader }[name];
-  // Adding a member again changes nothing.
-  const args = name === "member" ? `add ${at.follower}` : ARGUMENTS[name];
+  const args = {
+    ...ARGUMENTS,
+    // Adding a member again changes nothing.
+    member: `add ${at.follower}`,
+    undo: `archive --from ${undoFrom} --to latest --prefix undo/${as} --apply`,
+  }[name];
   const run = start(`${name} ${args ?? ""}`.trim(), as, node);
   if (name === "watch") {
     await waitUntil(() => run.stderr() !== "", { what: "the watch to begin" });

@@ -62,8 +62,11 @@ test("the last valid tokens stay in effect while the file is half written", asyn
 
 test("a revoked token is refused, and its watch ends", async () => {
   const watch = await nodes.open(node, "GET /watch", { as: "write" });
+  const backup = await nodes.open(node, "GET /backup?follow=true", { as: "write" });
   credentials.admit(["read", "admin", "app", "appAdmin"]);
   expect(await watch.text()).toContain("caught-up");
+  expect(backup.status).toBe(200);
+  await backup.text();
   expect(await put(credentials.as("write"))).toBe(401);
   expect(await put(credentials.as("admin"))).toBe(200);
   await node.untilPrinted('"asked":{"added":[],"removed":["write (write)"]}');

@@ -12,6 +12,7 @@ import { addDrain } from "./commands/drain.ts";
 import { addExport } from "./commands/export.ts";
 import { addGet } from "./commands/get.ts";
 import { addHealth } from "./commands/health.ts";
+import { addHistory } from "./commands/history.ts";
 import { addImport } from "./commands/import.ts";
 import { addLicenses } from "./commands/licenses.ts";
 import { addList } from "./commands/list.ts";
@@ -26,6 +27,7 @@ import { addSlowlog } from "./commands/slowlog.ts";
 import { addStatus } from "./commands/status.ts";
 import { addToken } from "./commands/token.ts";
 import { addTop } from "./commands/top.ts";
+import { addUndo } from "./commands/undo.ts";
 import { addUsage } from "./commands/usage.ts";
 import { addWatch } from "./commands/watch.ts";
 
@@ -45,6 +47,8 @@ export function addCommands(program: Command, lab: Lab): void {
   addLock(program);
   addBackup(program);
   addRestore(program);
+  addHistory(program);
+  addUndo(program);
   addExport(program);
   addImport(program);
   addStatus(program);

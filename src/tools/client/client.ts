@@ -210,7 +210,7 @@ export class Client {
       once: (batch: Batch) => this.batch(batch),
       // No idempotency key, so that the group does not have to store one for each renewal.
       repeatedly: (batch: Batch) =>
-        this.#requests.send({ ...batchRequest(batch), repeatable: true }),
+        this.#requests.send({ ...batchRequest(batch), headers: MINIMAL, repeatable: true }),
     };
     return takeLock(requests, name, options);
   }
@@ -279,6 +279,9 @@ function entryOf<Value>(answer: Answer): Entry<Value> {
     Answer;
   return entry as Entry<Value>;
 }
+
+/** Asks for a response without results, so that a renewal does not return its value. */
+const MINIMAL = { prefer: "return=minimal" };
 
 function batchRequest(batch: Batch): NodeRequest {
   const sent = { ...batch, do: batch.do.map(sentOperation) };

@@ -9,6 +9,7 @@ export function pubsub({ redis, conditions }: Context): Feature {
   const publisher = redis();
   const subscriber = redis({
     setup: ["SUBSCRIBE app/news"],
+    publishers: publisher.machines,
     onPush([, , message]) {
       if (!underway.delete(`${message}`)) unexpected.push(`${message}`);
     },
@@ -24,6 +25,7 @@ export function pubsub({ redis, conditions }: Context): Feature {
     },
     async verify() {
       assert.deepEqual(unexpected, [], "messages arrived twice");
+      publisher.machines.clear();
     },
   };
 }

@@ -20,6 +20,7 @@ export const COMMAND_RULES: readonly CommandRule[] = [
       "cluster",
       "grade",
       "health",
+      "history",
       "token",
       "certificates",
       "completion",
@@ -33,7 +34,7 @@ export const COMMAND_RULES: readonly CommandRule[] = [
     withPrefix: true,
     commands: ["put", "delete", "add", "batch", "settle", "lock", "import"],
   },
-  { needs: "write", withPrefix: false, commands: ["prove"] },
+  { needs: "write", withPrefix: false, commands: ["prove", "undo"] },
   {
     needs: "admin",
     withPrefix: false,

@@ -1,16 +1,15 @@
 /** `kvnode restore`: checks a backup, and writes it into an empty group or cluster. */
 
-import type { Command } from "commander";
+import { type Command, Option } from "commander";
 import { linesOf } from "#base/net/lines.ts";
-import { CommandError, EXIT, UsageError } from "#base/process/exit-code.ts";
-import { kvnode, kvnodeAtNode } from "#base/text/terms.ts";
+import { UsageError } from "#base/process/exit-code.ts";
+import { kvnode } from "#base/text/terms.ts";
 import { size } from "#base/text/words.ts";
 import { type BackupEnd, isLibraryLine, isMemberLine, RESET } from "#core/contracts/api/backup.ts";
+import { restoreAt } from "../archive/restore-at.ts";
+import { verifyArchive } from "../archive/status.ts";
+import { isArchive } from "../archive/store.ts";
 import { count, Progress, printable, printJson, printLine, printNote } from "../io/output.ts";
-import { asFailure, IndeterminateError, isIndeterminate } from "../nodes/errors.ts";
-import type { NodeClient } from "../nodes/node-client.ts";
-import { requestAtLeader } from "../nodes/reach.ts";
-import { refusal } from "../nodes/replies.ts";
 import { addClientOptions, type ClientOptions, clientOf } from "../options/client-options.ts";
 import { BackupCollections, type Numbered } from "../transfer/backup-collections.ts";
 import {
@@ -22,38 +21,51 @@ import {
   withLibraries,
 } from "../transfer/backup-format.ts";
 import { BackupSource } from "../transfer/backup-source.ts";
-import { type BulkOperation, BulkWriter } from "../transfer/bulk-writer.ts";
+import type { BulkOperation } from "../transfer/bulk-writer.ts";
 import { PARTIAL_WARNING } from "../transfer/download.ts";
 import type { Expiring } from "../transfer/expiry.ts";
-import { loadLibraries } from "../transfer/libraries.ts";
 import { deleteOperation, putOperation } from "../transfer/operations.ts";
-import { OwnWrites } from "../transfer/own-writes.ts";
-import { ConflictError, reportOtherWrites, restoreGuard } from "../transfer/restored-keys.ts";
+import { restoreInto } from "../transfer/restore-into.ts";
 
 interface RestoreOptions extends ClientOptions {
   readonly verify?: boolean;
+  readonly at?: string;
 }
 
 export function addRestore(program: Command): void {
   const command = program
     .command("restore")
-    .summary("restore a backup into an empty group or cluster")
+    .summary("restore a backup or an archive into an empty store")
     .description(
       "Writes a backup into a running group or cluster that has no keys. The whole backup is " +
         "checked before anything is written. Keys get new versions, and expire at the same " +
-        "time as the originals, so keys whose time has passed are left out.",
+        "time as the originals, so keys whose time has passed are left out. From an archive, it " +
+        "restores the state at one time.",
     )
-    .argument("<file>", "the backup (plain, gzip or zstd), or - for standard input")
+    .argument("<file>", "the backup (plain, gzip or zstd), an archive, or - for standard input")
     .option("--verify", "only check the backup; needs no node and no token")
+    .addOption(
+      new Option(
+        "--at <time>",
+        'for an archive: a time with a zone, "10m ago" or latest',
+      ).conflicts("verify"),
+    )
     .action(restore);
   addClientOptions(command, [
     kvnode("restore monday.kvbackup --node 127.0.0.1:5000"),
     kvnode("restore --verify monday.kvbackup"),
+    kvnode("restore archive --at 2027-01-31T12:00:00Z"),
     `ssh vault cat monday.kvbackup.zst | ${kvnode("restore -")}`,
   ]);
 }
 
 async function restore(file: string, options: RestoreOptions): Promise<void> {
+  if (await isArchive(file)) {
+    return options.verify ? verifyArchive(file, options) : restoreAt(file, options.at, options);
+  }
+  if (options.at !== undefined) {
+    throw new UsageError(`${file} is no archive: check the path, or restore it without --at.`);
+  }
   const source = new BackupSource(file, { timeoutMs: options.timeout, twice: !options.verify });
   const check = new BackupCheck(source.name);
   const progress = new Progress();
@@ -79,70 +91,18 @@ async function restore(file: string, options: RestoreOptions): Promise<void> {
     else printLine(printable(`${source.name} is a complete backup: ${counts}, made ${made}.`));
     return;
   }
-  const client = clientOf(options);
-  await refuseUnlessEmpty(client);
-  // Function libraries are loaded first, so that a store that refuses one still has no keys.
-  for (const [name, { message, exitCode }] of await loadLibraries(client, check.libraries)) {
-    const problem = `No key was restored, because the function library ${name} was not loaded.`;
-    throw new CommandError(`${problem} ${message}`, exitCode);
-  }
-  const writer = await BulkWriter.at(client, { distinct: false });
-  using own = new OwnWrites(() => writer.nowMs);
-  writer.guard = restoreGuard(own);
-  const { entries, expired } = await writeAll(writer, source, check);
-  const changedByOthers = await reportOtherWrites(client, own, check.libraries).catch(
-    (error: unknown) => {
-      const problem = "The restored keys were not checked for later writes of other clients.";
-      printNote(`${problem} ${asFailure(error).message}`);
-    },
-  );
+  let expired = 0;
+  const operations = (nowMs: number) => {
+    const times = check.times();
+    const expiryOf = (ending: Ending) => expiryIn(times, ending, nowMs);
+    return operationsIn(source, end, { expiryOf, onExpired: () => expired++ });
+  };
+  const contents = { libraries: check.libraries, operations, distinct: false };
+  const { written: entries, changedByOthers } = await restoreInto(clientOf(options), contents);
   if (expired > 0) printNote(`Left out ${count(expired, "expired entry", "expired entries")}.`);
-  const rare = { expired: expired || undefined, changedByOthers: changedByOthers || undefined };
+  const rare = { expired: expired || undefined, changedByOthers };
   if (options.json) printJson({ file, entries, libraries, ...rare });
   else printNote(`Restored ${count(entries, "entry", "entries")}${withLibraries(check)}.`);
-}
-
-async function refuseUnlessEmpty(client: NodeClient): Promise<void> {
-  const request = { method: "POST", path: "/restore", isLong: true } as const;
-  const reply = await requestAtLeader(client, request).catch((error: unknown) => {
-    // This POST writes nothing, so an indeterminate outcome is reported as a plain failure.
-    if (!isIndeterminate(error)) throw error;
-    throw new CommandError(
-      `${client.url} did not respond, and nothing was restored: check ${kvnodeAtNode("status")}.`,
-      EXIT.unreachable,
-    );
-  });
-  if (!reply.ok) throw refusal(reply);
-}
-
-/** Resolves with the numbers of entries that were written, and that had expired. */
-async function writeAll(writer: BulkWriter, source: BackupSource, check: BackupCheck) {
-  const [times, startMs] = [check.times(), writer.nowMs];
-  const expiryOf = (ending: Ending) => expiryIn(times, ending, startMs);
-  let expired = 0;
-  try {
-    const operations = operationsIn(source, check.end(), { expiryOf, onExpired: () => expired++ });
-    for await (const operation of operations) await writer.add(operation);
-    await writer.end();
-    return { entries: writer.written, expired };
-  } catch (error) {
-    if (!(error instanceof CommandError)) throw error;
-    await writer.drain();
-    if (error instanceof ConflictError) {
-      throw new CommandError(
-        `${error.message} The restore is incomplete: stop the clients, back up this store if you ` +
-          "need their writes, and start again with an empty one.",
-      );
-    }
-    if (writer.written === 0 && error.exitCode !== EXIT.indeterminate) throw error;
-    // Advice for a single write does not apply.
-    const cause = error instanceof IndeterminateError ? `${error.problem}.` : error.message;
-    throw new CommandError(
-      `${cause} The restore stopped after ${count(writer.written, "entry", "entries")}: ` +
-        "start again with an empty store.",
-      error.exitCode,
-    );
-  }
 }
 
 async function* operationsIn(

@@ -4,7 +4,7 @@ import { list } from "#base/text/words.ts";
 import { nameOfInput } from "../io/input.ts";
 import { count, Progress, printNote } from "../io/output.ts";
 import { quote } from "../io/quote.ts";
-import { type BulkOperation, type BulkWriter, TooLargeError } from "../transfer/bulk-writer.ts";
+import type { BulkOperation, BulkWriter } from "../transfer/bulk-writer.ts";
 import { ttlLeftOf } from "../transfer/expiry.ts";
 import {
   deleteOperation,
@@ -12,6 +12,7 @@ import {
   loadOperations,
   putOperation,
 } from "../transfer/operations.ts";
+import { TooLargeError } from "../transfer/post-batch.ts";
 import type { CheckedEntries, Largest } from "./check-entries.ts";
 import { importLibraries } from "./file-libraries.ts";
 import { type FileEntry, type InputOptions, WrongFile } from "./input-file.ts";

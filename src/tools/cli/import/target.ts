@@ -13,7 +13,7 @@ import { listPages, NodeClient } from "../nodes/node-client.ts";
 import { clientForAddress } from "../nodes/reach.ts";
 import { refusal } from "../nodes/replies.ts";
 import { discoverNodes, retry } from "../nodes/retry.ts";
-import { RETRY } from "../transfer/bulk-writer.ts";
+import { RETRY } from "../transfer/post-batch.ts";
 
 /**
  * The timeout of a status request. It is short because the user's applications are down during the

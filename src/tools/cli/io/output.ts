@@ -19,6 +19,11 @@ export function printLine(text: string): void {
   stdout.write(`${text}\n`);
 }
 
+/** Waits until the lines are written, so that a slow reader's backlog does not fill the memory. */
+export async function printLines(lines: readonly string[]): Promise<void> {
+  if (lines.length > 0) await new Promise((done) => stdout.write(`${lines.join("\n")}\n`, done));
+}
+
 /** Prints a message to stderr. Tokens are redacted, in case one was passed as an argument. */
 export function printNote(text: string, paint = (plain: string) => plain): void {
   const shown = printable(withTlsFlags(text)).replace(/kvn_[\w-]{20,}/g, "kvn_…");

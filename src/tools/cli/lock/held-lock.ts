@@ -148,7 +148,7 @@ export class HeldLock {
 
   async #renew(ended: AbortSignal): Promise<Renewal<Loss>> {
     const body = { ttl: ttlText(this.#target.ttlMs) };
-    const headers = headersOf({ ifVersion: this.version });
+    const headers = { ...headersOf({ ifVersion: this.version }), prefer: "return=minimal" };
     const reply = await this.#send({ method: "PATCH", body, headers }, ended);
     if (reply.ok) return { sentMs: reply.sentMs };
     return { loss: isDenial(reply) ? DENIED : GONE };

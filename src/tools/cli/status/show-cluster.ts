@@ -9,7 +9,7 @@ import type {
   WorkerView,
 } from "#core/contracts/api/status.ts";
 import { workerCatchUps } from "#server/diagnosis/catch-up.ts";
-import { adviceOf, warningsOf } from "#server/diagnosis/cluster-notes.ts";
+import { adviceOf, refusalsOf, warningsOf } from "#server/diagnosis/cluster-notes.ts";
 import { incompleteUpgrade } from "#server/diagnosis/group-advice.ts";
 import { note } from "#server/diagnosis/note.ts";
 import type { WorkerReports } from "#server/diagnosis/survey.ts";
@@ -38,8 +38,9 @@ export function showCluster(
 ): void {
   const warnings = [...silent, ...warningsOf(status, reports)];
   const advice = adviceOf(status, reports);
+  const refused = refusalsOf(status);
   if (json) {
-    const { cluster, partitions, moving, refused, upgraded = null } = status;
+    const { cluster, partitions, moving, upgraded = null } = status;
     const workers = status.workers.map((worker) => ({
       ...resourcesJson(reports.statuses.get(worker.id)),
       ...worker,
@@ -70,7 +71,7 @@ export function showCluster(
     printResources([...reports.statuses.values()]);
     printLine("");
   }
-  for (const { id, message } of status.refused) {
+  for (const { id, message } of refused) {
     printLine(colors.red(printable(`${id} was rejected: ${message}`)));
   }
   printLine(summaryOf(status));

@@ -20,7 +20,7 @@ import type { HistoryJson } from "#core/entries/collections/stream-history.ts";
 import { parseObject } from "../../client/exchange.ts";
 import { count } from "../io/output.ts";
 import type { Expiring } from "./expiry.ts";
-import { countLibraries, type Sources } from "./libraries.ts";
+import { applyLibraryLine, countLibraries, type Sources } from "./libraries.ts";
 
 export interface BackupEntry {
   readonly db: number;
@@ -33,11 +33,23 @@ export interface BackupEntry {
   /** The expiry as a Unix time in ms, if the backup has it. */
   readonly unixMs?: number;
   readonly collection?: BackupCollection;
+  /** Set for a large string in an archive. Only a SortedBackup gives it its `value`. */
+  readonly pieces?: BackupPieces;
+}
+
+export interface BackupPieces {
+  readonly id: string;
+  /** How many pieces there are. */
+  readonly pieces: number;
+  readonly bytes: number;
+  readonly form: "json" | "string" | "bytes";
 }
 
 export interface BackupCollection extends HistoryJson {
   readonly id: string;
   readonly type: CollectionType;
+  /** The number of members, in an archive. */
+  readonly size?: number;
 }
 
 export interface BackupMember {
@@ -70,7 +82,9 @@ export function readBackupEntry(line: string): BackupEntry {
     ...(base64 !== undefined && { raw: true }),
     ...(ends !== undefined && { endsMs: endsOf(ends, line) }),
     ...(members.has("unixMs") && { unixMs: Number(members.get("unixMs")) }),
-    ...(members.has("id") && { collection: JSON.parse(line) as BackupCollection }),
+    ...(members.has("id") && {
+      [members.has("pieces") ? "pieces" : "collection"]: JSON.parse(line),
+    }),
   };
 }
 
@@ -203,17 +217,10 @@ export class BackupCheck {
         this.#seen.resets += 1;
         this.libraries.clear();
       } else if (lines[start + 2] === LIBRARY_INITIAL) {
-        this.#addLibrary(lines.toString("utf8", start, end));
+        applyLibraryLine(this.libraries, lines.toString("utf8", start, end));
       }
       start = end + 1;
     }
-  }
-
-  /** Applies a line that loads or deletes a library. The checksum catches a damaged line later. */
-  #addLibrary(line: string): void {
-    const { library, base64 } = parseObject(line) ?? {};
-    if (typeof base64 !== "string") this.libraries.delete(String(library));
-    else this.libraries.set(String(library), Buffer.from(base64, "base64"));
   }
 
   /**

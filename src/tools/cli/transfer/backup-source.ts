@@ -1,6 +1,6 @@
 /**
  * The input of `kvnode restore`, which is read several times: first to check it, and last to write
- * it. What can be read only once, such as a pipe, is kept in a temporary file in between.
+ * it. What comes from a pipe or from S3 is kept in a temporary file in between.
  */
 import { randomUUID } from "node:crypto";
 import * as fs from "node:fs";
@@ -11,6 +11,8 @@ import { CommandError, UsageError } from "#base/process/exit-code.ts";
 import { formatDuration } from "#base/text/duration.ts";
 import { writeError } from "../io/files.ts";
 import { compressionByMagic, nameOfInput, streamOf, unreadable, untilSilent } from "../io/input.ts";
+import { isS3 } from "../s3/bucket.ts";
+import { readObject } from "../s3/single-backup.ts";
 import { writeAll } from "./save-as.ts";
 
 const CHUNK_BYTES = 256 * 1024;
@@ -46,7 +48,7 @@ export class BackupSource {
 
   async *#readRaw(): AsyncGenerator<Uint8Array> {
     try {
-      if (this.#fd === undefined && this.#file !== "-") {
+      if (this.#fd === undefined && this.#file !== "-" && !isS3(this.#file)) {
         const stats = fs.statSync(this.#file);
         // A directory is opened too, so that reading it fails with a clear error.
         if (stats.isFile() || stats.isDirectory()) this.#fd = fs.openSync(this.#file, "r");
@@ -64,7 +66,10 @@ export class BackupSource {
         `${this.name} was silent for ${formatDuration(timeoutMs)}: check the command that ` +
           "writes to it, or raise --timeout.",
       );
-    for await (const bytes of untilSilent(streamOf(this.#file), timeoutMs, silence)) {
+    const pieces = isS3(this.#file)
+      ? readObject(this.#file, { timeoutMs })
+      : untilSilent(streamOf(this.#file), timeoutMs, silence);
+    for await (const bytes of pieces) {
       if (this.#twice) this.#fd = await appendTemporary(this.#fd, bytes);
       yield bytes;
     }

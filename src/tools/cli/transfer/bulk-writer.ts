@@ -7,22 +7,17 @@
  * to the first attempt. So a late batch is followed by one that corrects its TTLs.
  */
 
-import { randomUUID } from "node:crypto";
-import { exactKey, isBinaryKey, keyToBase64 } from "#base/encoding/binary-keys.ts";
+import { exactKey } from "#base/encoding/binary-keys.ts";
 import { invariant } from "#base/invariant.ts";
-import { CommandError, EXIT } from "#base/process/exit-code.ts";
 import type { StatusAnswer, WorkerStatus } from "#core/contracts/api/status.ts";
 import { partitionIn } from "#core/contracts/protocol/placement.ts";
 import { BATCH_BYTES_MAX } from "#core/contracts/requests/transaction.ts";
 import type { Reply } from "../../client/exchange.ts";
-import { NodeOrder } from "../../client/rounds.ts";
 import { selectedDatabase } from "../nodes/database.ts";
-import { ignoreForbidden, isIndeterminate, isUnreachable } from "../nodes/errors.ts";
-import type { CommandRequest, NodeClient } from "../nodes/node-client.ts";
-import { requestAtLeader } from "../nodes/reach.ts";
-import { refusal } from "../nodes/replies.ts";
-import { retry } from "../nodes/retry.ts";
+import { ignoreForbidden } from "../nodes/errors.ts";
+import type { NodeClient } from "../nodes/node-client.ts";
 import type { KeyChange, OwnWrites } from "./own-writes.ts";
+import { type Expected, postBatch } from "./post-batch.ts";
 
 /** One operation of a batch, as JSON text. */
 export interface BulkOperation extends KeyChange {
@@ -50,7 +45,6 @@ const LANE_IN_FLIGHT_MAX = 4;
 export const IN_FLIGHT_MAX = 8;
 /** If a batch takes this much longer than usual, its TTLs are corrected afterward. */
 const LATE_MS = 500;
-export const RETRY = { everyMs: 200, forMs: 30_000 };
 
 /** The buffered operations of one database, for one partition or for the whole group. */
 interface Lane {
@@ -61,17 +55,6 @@ interface Lane {
 }
 
 const emptyBuffer = () => ({ operations: [] as BulkOperation[], bytes: 0, members: 0 });
-
-/** The node rejected a batch because a value exceeds MAX_VALUE_BYTES. */
-export class TooLargeError extends CommandError {
-  /** The limit, if the node reported it. */
-  readonly maxValueBytes: number | undefined;
-
-  constructor({ message, exitCode }: CommandError, maxValueBytes: unknown) {
-    super(message, exitCode);
-    this.maxValueBytes = typeof maxValueBytes === "number" ? maxValueBytes : undefined;
-  }
-}
 
 type Status = Partial<Pick<StatusAnswer<WorkerStatus>, "cluster" | "time">>;
 
@@ -94,9 +77,6 @@ export interface Guard {
   /** Throws to stop the writer. Otherwise the operation is applied regardless. */
   onConflict(conflict: Conflict): void;
 }
-
-/** The version that each key must have, or null if it must be absent. */
-type Expected = ReadonlyMap<string, string | null>;
 
 export class BulkWriter {
   guard: Guard | undefined;
@@ -278,23 +258,7 @@ export class BulkWriter {
   }
 
   #post(db: number, operations: readonly BulkOperation[], expected?: Expected): Promise<Reply> {
-    // Nodes keep the result for each idempotency key for ten minutes. Ask for minimal results,
-    // because full results could take more memory than the data.
-    const once = { prefer: "return=minimal", "idempotency-key": randomUUID() };
-    const headers = this.#dryRun ? {} : once;
-    const isBinary = operations.some(({ key }) => isBinaryKey(key));
-    const sent = isBinary ? operations.map(inBase64) : operations;
-    const never = [true, false].map((exists) => ({ key: sent[0]?.key, exists }));
-    const required = this.#dryRun ? never : expected && conditionsOf(expected, isBinary);
-    const conditions = required ? `"if":${JSON.stringify(required)},` : "";
-    const body = `{${conditions}"do":[${sent.map(({ text }) => text).join(",")}]}`;
-    const path = isBinary ? "/batch?keyEncoding=base64" : "/batch";
-    const request = { method: "POST", path, db, body, headers } as const;
-    return retry(new NodeOrder([this.#client.url]), () => this.#attempt(request), {
-      pauseMs: RETRY.everyMs,
-      endMs: performance.now() + RETRY.forMs,
-      isTransient: (error) => isUnreachable(error) || isIndeterminate(error),
-    });
+    return postBatch(this.#client, { db, operations, expected, dryRun: this.#dryRun });
   }
 
   /**
@@ -309,17 +273,6 @@ export class BulkWriter {
       );
     }
   }
-
-  /** Sends a batch once. A transient refusal is thrown with the exit code `unreachable`. */
-  async #attempt(request: CommandRequest): Promise<Reply> {
-    const reply = await requestAtLeader(this.#client, request);
-    if (reply.ok || reply.body.error === "many_partitions") return reply;
-    if (reply.status === 412) return reply;
-    const error = refusal(reply);
-    if (reply.status === 413) throw new TooLargeError(error, reply.body.maxValueBytes);
-    const mayRetry = reply.status === 503 || (reply.status === 504 && error.exitCode === EXIT.no);
-    throw mayRetry ? new CommandError(error.message, EXIT.unreachable) : error;
-  }
 }
 
 /**
@@ -332,16 +285,4 @@ function toCorrect(operations: readonly BulkOperation[]): BulkOperation[] {
     if (expiring) corrected.add(key);
     return corrected.has(key);
   });
-}
-
-function conditionsOf(expected: Expected, isBinary: boolean) {
-  return Array.from(expected, ([name, version]) => {
-    const key = isBinary ? keyToBase64(name) : name;
-    return version === null ? { key, exists: false } : { key, version };
-  });
-}
-
-function inBase64({ key, text }: BulkOperation): BulkOperation {
-  const base64 = keyToBase64(key);
-  return { key: base64, text: text.replace(`:${JSON.stringify(key)}`, `:"${base64}"`) };
 }

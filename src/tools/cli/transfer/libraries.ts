@@ -1,6 +1,7 @@
 /** Reads and changes a store's libraries of Redis functions. */
 import { hash } from "node:crypto";
 import { type CommandError, EXIT, UsageError } from "#base/process/exit-code.ts";
+import { parseObject } from "../../client/exchange.ts";
 import { pathWith } from "../../client/keys.ts";
 import { count } from "../io/output.ts";
 import { asFailure, ignoreForbidden } from "../nodes/errors.ts";
@@ -13,6 +14,13 @@ export type Sources = Map<string, Buffer>;
 
 const PATH = "/functions";
 const NAMES_SHOWN = 20;
+
+/** Applies a backup's line that loads or deletes a library. A checksum catches a damaged one. */
+export function applyLibraryLine(sources: Sources, line: string): void {
+  const { library, base64 } = parseObject(line) ?? {};
+  if (typeof base64 !== "string") sources.delete(String(library));
+  else sources.set(String(library), Buffer.from(base64, "base64"));
+}
 
 /** Loads the libraries, replacing those of the same name. Returns the failures by name. */
 export async function loadLibraries(client: NodeClient, sources: Sources) {

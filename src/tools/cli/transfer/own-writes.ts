@@ -164,6 +164,6 @@ function idOf(db: number, key: string): bigint {
 }
 
 /** Sequence numbers continue across epochs. */
-function sequenceOf(version: string): number {
+export function sequenceOf(version: string): number {
   return Number(version.slice(version.indexOf(".") + 1));
 }

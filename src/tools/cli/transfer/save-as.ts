@@ -5,7 +5,7 @@
 
 import * as fs from "node:fs";
 import { basename, dirname, resolve } from "node:path";
-import { pipeline } from "node:stream/promises";
+import { pipeline } from "node:stream";
 import { promisify } from "node:util";
 import { constants, createGzip, createZstdCompress } from "node:zlib";
 import { succeeds } from "#base/attempt.ts";
@@ -27,12 +27,9 @@ export async function saveAs(file: string, content: Content, mode = 0o600): Prom
     const target = openTarget(file, mode);
     try {
       const { fd } = target;
-      const write = async (pieces: Content) => {
-        for await (const bytes of pieces)
-          await (fd === STDOUT ? writeStdout(bytes) : writeAll(fd, bytes));
-      };
-      const compressor = compressorFor(file);
-      await (compressor === undefined ? write(content) : pipeline(content, compressor, write));
+      for await (const bytes of compressedFor(file, content)) {
+        await (fd === STDOUT ? writeStdout(bytes) : writeAll(fd, bytes));
+      }
       target.commit();
     } finally {
       target.close();
@@ -50,6 +47,13 @@ export function refuseUnwritable(file: string): void {
     if (error instanceof CommandError) throw error;
     throw new UsageError(writeError(file, error).message);
   }
+}
+
+/** Compresses the content if the name ends in .gz or .zst. */
+export async function* compressedFor(file: string, content: Content): AsyncGenerator<Uint8Array> {
+  const compressor = compressorFor(file);
+  // The compressor passes any error of the pipeline on to its reader.
+  yield* compressor === undefined ? content : pipeline(content, compressor, () => {});
 }
 
 function compressorFor(file: string) {

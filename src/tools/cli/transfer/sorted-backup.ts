@@ -5,18 +5,21 @@
 import { Database } from "bun:sqlite";
 import { bytesOfKey } from "#base/encoding/binary-keys.ts";
 import { isEntryLine, isMemberLine, RESET } from "#core/contracts/api/backup.ts";
+import { flushedBy } from "#core/contracts/api/changes.ts";
 import { parentOf, parseRecord } from "#core/entries/collections/group-records.ts";
 import { type CollectionMember, shortName } from "#core/entries/collections/member-entry.ts";
 import { isRecord, memberFromJson } from "#core/entries/collections/member-json.ts";
 import { nameOfId, splitId } from "#core/entries/collections/stream-entry.ts";
 import { selectedDatabase } from "../nodes/database.ts";
 import {
+  type BackupEntry,
   type EndingMember,
   hasLinesInOrder,
   readBackupEntry,
   readBackupMember,
   typeOfBackupId,
 } from "./backup-format.ts";
+import { PackedLines, placeOfPacked } from "./packed-lines.ts";
 
 /**
  * `slot` is the name under which a later line can remove a member: the member's short name, or the
@@ -35,33 +38,48 @@ const SCHEMA = `
 export class SortedBackup {
   readonly #db = new Database(":memory:");
   readonly #database: number | "all";
+  readonly #packed: PackedLines;
 
   constructor(database: number | "all" = selectedDatabase()) {
     this.#database = database;
     this.#db.run(SCHEMA);
+    this.#packed = new PackedLines(this.#db);
   }
 
   /** Applies one line of the backup. Keys of other databases or without the prefix are dropped. */
   add(line: string, prefix: string): void {
-    if (line === RESET) this.#db.run("DELETE FROM keys; DELETE FROM members");
-    else if (isMemberLine(line)) this.#addMember(line);
-    else if (isEntryLine(line)) {
-      const { db, key, collection } = readBackupEntry(line);
+    if (line === RESET) {
+      this.#db.run("DELETE FROM keys; DELETE FROM members");
+      this.#packed.clear();
+    } else if (isMemberLine(line)) {
+      if (!this.#packed.add(line)) this.#addMember(line);
+    } else if (isEntryLine(line)) {
+      const { db, key, collection, pieces } = readBackupEntry(line);
       if ((this.#database !== "all" && db !== this.#database) || !key.startsWith(prefix)) return;
       const insert = this.#db.query("REPLACE INTO keys VALUES (?, ?, ?, ?)");
-      insert.run(db, bytesOfKey(key), collection !== undefined, line);
+      insert.run(db, bytesOfKey(key), (collection ?? pieces) !== undefined, line);
+    } else {
+      for (const db of flushedBy(line) ?? []) this.#db.run("DELETE FROM keys WHERE db = ?", [db]);
     }
   }
 
-  /** The last line of each key, which may be a delete. */
+  /** The last line of each key, which may be a delete. Strings in pieces count as collections. */
   *entries(only?: "collections") {
     const sql = `SELECT line FROM keys ${only ? "WHERE isCollection" : ""} ORDER BY db, key`;
     const rows = this.#db.query<{ line: string }, []>(sql);
-    for (const { line } of rows.iterate()) yield readBackupEntry(line);
+    for (const { line } of rows.iterate()) yield this.#packed.joined(readBackupEntry(line));
+  }
+
+  /** Like `entries`, for one key. */
+  get(db: number, key: string): BackupEntry | undefined {
+    const sql = "SELECT line FROM keys WHERE db = ? AND key = ?";
+    const row = this.#db.query<{ line: string }, [number, string]>(sql).get(db, bytesOfKey(key));
+    return row ? this.#packed.joined(readBackupEntry(row.line)) : undefined;
   }
 
   /** Counts the members that had not expired at `momentMs`, without group records. */
   count(id: string, momentMs: number) {
+    this.#unpack(id);
     type Counts = { size: number; expiring: number };
     const sql =
       "SELECT count(*) AS size, count(endsMs) AS expiring FROM members " +
@@ -74,9 +92,47 @@ export class SortedBackup {
    * each pending record after the entry that it refers to.
    */
   members(id: string): Iterable<EndingMember> {
+    this.#unpack(id);
     const order = hasLinesInOrder(id) ? "rowid" : "coalesce(rank, name), name";
     const sql = `SELECT name, value, endsMs, unixMs FROM members WHERE id = ? ORDER BY ${order}`;
     return this.#db.query<EndingMember, [string]>(sql).iterate(id);
+  }
+
+  /** Like `members`, in an order that depends only on the names. */
+  membersByName(id: string): Iterable<EndingMember> {
+    this.#unpack(id);
+    const sql = "SELECT name, value, endsMs, unixMs FROM members WHERE id = ? ORDER BY name";
+    return this.#iterate(sql, id);
+  }
+
+  /** The fields of a hash, with those that last longest first. */
+  fieldsByExpiry(id: string): Iterable<EndingMember> {
+    this.#unpack(id);
+    const select = "SELECT name, value, endsMs, unixMs FROM members WHERE id = ?";
+    return this.#iterate(`${select} ORDER BY unixMs DESC NULLS FIRST, name`, id);
+  }
+
+  /** The collection and the slot that a member's line changes. */
+  static slotOf(line: string): { id: string; slot: string } {
+    const packed = placeOfPacked(line);
+    if (packed !== undefined) return packed;
+    const { id, member: text, part, removed = "" } = readBackupMember(line);
+    const member = text && memberFromJson(typeOfBackupId(id), JSON.parse(text));
+    return { id, slot: member ? (part ?? shortName(member.name)) : removed };
+  }
+
+  /** The members that removing this slot would remove. */
+  inSlot(id: string, slot: string): EndingMember[] {
+    this.#unpack(id);
+    const select = "SELECT name, value, endsMs, unixMs FROM members WHERE id = ?1 AND";
+    const sql = `${select} slot = ?2 UNION ALL ${select} parent = ?2`;
+    return this.#db.query<EndingMember, [string, string]>(sql).all(id, slot);
+  }
+
+  /** Each iteration has a statement of its own, so several may be open, or be left unfinished. */
+  *#iterate(sql: string, id: string): Generator<EndingMember> {
+    using rows = this.#db.prepare<EndingMember, [string]>(sql);
+    yield* rows.iterate(id);
   }
 
   [Symbol.dispose](): void {
@@ -85,14 +141,26 @@ export class SortedBackup {
 
   #addMember(line: string): void {
     const { id, member: text, part, removed = "", endsMs, unixMs } = readBackupMember(line);
-    const type = typeOfBackupId(id);
-    const member = text && memberFromJson(type, JSON.parse(text));
-    if (!member) {
-      this.#db.query("DELETE FROM members WHERE id = ? AND slot = ?").run(id, removed);
-      this.#db.query("DELETE FROM members WHERE id = ? AND parent = ?").run(id, removed);
-      return;
+    const member = text && memberFromJson(typeOfBackupId(id), JSON.parse(text));
+    if (member) this.#insert(id, part, { name: member.name, value: member.value, endsMs, unixMs });
+    else this.#remove(id, removed);
+  }
+
+  #unpack(id: string): void {
+    for (const { slot, members } of this.#packed.take(id)) {
+      this.#remove(id, slot);
+      for (const member of members) this.#insert(id, slot, member);
     }
-    const { name, value } = member;
+  }
+
+  #remove(id: string, slot: string): void {
+    this.#db.query("DELETE FROM members WHERE id = ? AND slot = ?").run(id, slot);
+    this.#db.query("DELETE FROM members WHERE id = ? AND parent = ?").run(id, slot);
+  }
+
+  #insert(id: string, part: string | undefined, member: EndingMember): void {
+    const { name, value, endsMs, unixMs } = member;
+    const type = typeOfBackupId(id);
     const [parent, rank] = isRecord(type, member) ? [parentOf(member), rankOf(member)] : [];
     const [slot, parentSlot] = [part ?? shortName(name), parent ? shortName(parent) : null];
     const insert = this.#db.query("REPLACE INTO members VALUES (?, ?, ?, ?, ?, ?, ?, ?)");

@@ -2,7 +2,7 @@
 
 import { hasIds } from "#base/keyspace/collection-types.ts";
 import { keyOfBytes } from "#core/contracts/requests/keys.ts";
-import { type BulkOperation, type BulkWriter, TooLargeError } from "../../transfer/bulk-writer.ts";
+import type { BulkOperation, BulkWriter } from "../../transfer/bulk-writer.ts";
 import { ttlLeftOf } from "../../transfer/expiry.ts";
 import {
   type Chunk,
@@ -15,6 +15,7 @@ import {
   type StoredEntry,
   valueBytesOf,
 } from "../../transfer/operations.ts";
+import { TooLargeError } from "../../transfer/post-batch.ts";
 import type { PreviewEntry } from "../report.ts";
 import { liveMembers } from "./expiry-times.ts";
 import { LongNameError } from "./group-pages.ts";

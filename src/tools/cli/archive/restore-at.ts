@@ -1,0 +1,73 @@
+/** `kvnode restore ARCHIVE --at TIME`. */
+import { UsageError } from "#base/process/exit-code.ts";
+import { kvnode } from "#base/text/terms.ts";
+import { isLibraryLine } from "#core/contracts/api/backup.ts";
+import { count, Progress, printJson, printNote } from "../io/output.ts";
+import { type ClientOptions, clientOf } from "../options/client-options.ts";
+import { applyLibraryLine, type Sources } from "../transfer/libraries.ts";
+import { refuseUnlessEmpty, restoreInto } from "../transfer/restore-into.ts";
+import { SortedBackup } from "../transfer/sorted-backup.ts";
+import { Archive } from "./archive.ts";
+import type { Point } from "./segment.ts";
+import { operationsOf, refuseIncomplete } from "./stored-state.ts";
+import { parseTime, showTime } from "./times.ts";
+
+export async function restoreAt(place: string, time: string | undefined, options: ClientOptions) {
+  if (time === undefined) {
+    throw new UsageError(
+      `An archive needs --at TIME, or --at latest: ${kvnode("restore --verify", place)} lists ` +
+        "its times.",
+    );
+  }
+  const ms = parseTime(time);
+  const archive = await Archive.open(place, ms);
+  const point = await archive.locate(ms);
+  const client = clientOf(options);
+  // Reading the archive may take minutes, so find a wrong target first.
+  await refuseUnlessEmpty(client);
+  using state = new SortedBackup("all");
+  const libraries = await load(archive, point, state);
+  let expired = 0;
+  function* operations(nowMs: number) {
+    const progress = new Progress();
+    let done = 0;
+    try {
+      for (const entry of state.entries()) {
+        let isGone = (entry.value ?? entry.collection) !== undefined;
+        for (const operation of operationsOf(state, entry, Math.max(nowMs, point.mark.at))) {
+          isGone = false;
+          yield operation;
+        }
+        if (isGone) expired += 1;
+        if (++done % 1_000 === 0) progress.showText(`Restoring: ${count(done, "key")} so far.`);
+      }
+    } finally {
+      progress.clear();
+    }
+  }
+  const restored = await restoreInto(client, { libraries, operations, distinct: true });
+  const { written: keys, changedByOthers } = restored;
+  const at = showTime(point.mark.at);
+  if (expired > 0) printNote(`Left out ${count(expired, "expired key")}.`);
+  if (options.json) printJson({ at, keys, expired, changedByOthers });
+  else printNote(`Restored ${count(keys, "key")} as of ${at}.`);
+}
+
+/** Checks all that the state needs, so that a broken archive is refused before the first write. */
+async function load(archive: Archive, point: Point, state: SortedBackup): Promise<Sources> {
+  const libraries: Sources = new Map();
+  const progress = new Progress();
+  try {
+    for await (const { lines, mark } of archive.stateAt(point)) {
+      for (const line of lines) {
+        if (isLibraryLine(line)) applyLibraryLine(libraries, line);
+        else state.add(line, "");
+      }
+      progress.showText(mark ? `Read up to ${showTime(mark.at)}.` : "Reading the archive.");
+    }
+  } finally {
+    progress.clear();
+  }
+  for (const entry of state.entries("collections")) refuseIncomplete(state, entry);
+  return libraries;
+}
