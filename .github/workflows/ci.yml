@@ -137,7 +137,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        flags: ["", "--partitioned", "--careless"]
+        flags: ["", "--partitioned", "--careless", "--archives"]
     runs-on: ubuntu-latest
     timeout-minutes: 45
     steps:

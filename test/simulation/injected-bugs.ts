@@ -180,6 +180,18 @@ const ROLLBACK_BUGS = {
 const FILE_BUGS = {
   "file-unsynced": "a follower counts before its snapshot file is synced",
   "file-revives": "a deleted key returns from a snapshot file once its tombstone is purged",
+  "walk-ascends": "a checkpoint's file misses the records that compaction renumbers meanwhile",
+  "checkpoint-survives": "a checkpoint into files goes on after a snapshot has replaced its state",
+  "released-in-checkpoint": "the row writer releases a file while a checkpoint writes the next one",
+} satisfies Descriptions;
+
+/** Bugs that need an archive. */
+export const ARCHIVE_BUGS = {
+  "position-reused": "an archive resumes at a position that a rolled-back group has used again",
+  "members-overtaken": "an archive gets no members of a collection that a later write has replaced",
+  "part-kept": "an archive is not told to discard a part of a list that it already has",
+  "flush-dropped": "a reader that falls behind loses a queued flush, and gets no deletes instead",
+  "mark-unconfirmed": "a replaced leader goes on marking its state as current",
 } satisfies Descriptions;
 
 /** Bugs that need a cluster with a controller. */
@@ -207,5 +219,6 @@ export const INJECTED_BUGS = {
   ...DOWNTIME_BUGS,
   ...ROLLBACK_BUGS,
   ...FILE_BUGS,
+  ...ARCHIVE_BUGS,
   ...CLUSTER_BUGS,
 } satisfies Record<InjectedBug, string>;

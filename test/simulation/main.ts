@@ -37,13 +37,13 @@ function replay(options: SimulateOptions): number {
 }
 
 async function search(options: SimulateOptions): Promise<number> {
-  const { partitioned, usesSchedules, careless } = options;
+  const { partitioned, usesSchedules, careless, archives } = options;
   const line = new ProgressLine();
   using workers = new Workers({ size: options.workers });
   const done = await runPool({
     ...options,
     includes: options.only && { flushes: hasFlushes, returns: hasReturns }[options.only],
-    run: (seed, bug) => workers.run({ seed, bug, partitioned, usesSchedules, careless }),
+    run: (seed, bug) => workers.run({ seed, bug, partitioned, usesSchedules, careless, archives }),
     progress: ({ runs, sums }) => {
       const speed = `${(runs / line.seconds).toFixed(0)} runs/s`;
       line.show(`${count(runs)} runs, ${speed}, ${formatSums(sums)}`);
@@ -66,10 +66,11 @@ async function search(options: SimulateOptions): Promise<number> {
 }
 
 function verdict(options: SimulateOptions, runs: number, failed: number | undefined): string {
-  const { seed, partitioned, usesSchedules, careless, bug } = options;
+  const { seed, partitioned, usesSchedules, careless, archives, bug } = options;
   if (bug === undefined) {
     const flags = `${partitioned ? " --partitioned" : ""}${usesSchedules ? "" : " --no-schedules"}`;
-    const again = `npm run simulate --${careless ? " --careless" : flags} --seed ${failed}`;
+    const kind = careless ? " --careless" : archives ? " --archives" : flags;
+    const again = `npm run simulate --${kind} --seed ${failed}`;
     return failed === undefined
       ? "All invariants held."
       : `An invariant was violated. To reproduce it, run: ${again}`;

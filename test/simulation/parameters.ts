@@ -8,6 +8,7 @@ import { LEADER_PRIORITY_DEFAULT } from "#base/keyspace/leader-priority.ts";
 import type { Random } from "#base/random.ts";
 import { defaultWriteQuorum } from "#core/contracts/protocol/default-quorum.ts";
 import { createStream } from "#playground/simulation/draw.ts";
+import type { ArchiveParameters } from "./archive/parameters.ts";
 import { type CollectionParameters, drawCollections } from "./collections/workload.ts";
 import { between, chance, logUniform, pick } from "./draw.ts";
 import { FAULTS, type FaultKind, type FaultName } from "./faults/names.ts";
@@ -102,6 +103,8 @@ export interface RunParameters<Fault extends string = string> {
   readonly needsEpilogue?: boolean;
   /** Whether a loss beyond the guarantees comes before the random faults; see losses/. */
   readonly losesWrites?: boolean;
+  /** Keeps all checkpoints from going into files, whatever the seed says. */
+  readonly rowsOnly?: boolean;
 }
 
 export interface Parameters extends RunParameters<FaultName> {
@@ -111,6 +114,8 @@ export interface Parameters extends RunParameters<FaultName> {
   readonly membership?: MembershipParameters | undefined;
   /** Set if a careless operator takes the place of the clients and the faults. */
   readonly careless?: { readonly autoJoin: boolean } | undefined;
+  /** Set if an archive follows the group. */
+  readonly archive?: ArchiveParameters | undefined;
   readonly writeQuorum: number;
   /** The timeout for automatic failover. If undefined, an operator has to promote a node. */
   readonly failoverMs?: number | undefined;

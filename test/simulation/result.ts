@@ -1,6 +1,7 @@
 /** The result of a run, for groups and clusters alike, and the final checks on its history. */
 
 import { checkLinearizable } from "#tools/lab/linearizability/check.ts";
+import { type ArchiveSums, NO_ARCHIVE } from "./archive/sums.ts";
 import type { BulkSums } from "./bulk/transfers.ts";
 import type { CollectionWorld } from "./collections/sites.ts";
 import { findLoss } from "./invariants/final-state.ts";
@@ -22,7 +23,7 @@ export interface SimulatedRun {
 }
 
 /** The counters of a run, which can be added up over many runs. */
-export interface RunSums extends BulkSums {
+export interface RunSums extends BulkSums, ArchiveSums {
   steps: number;
   virtualMs: number;
   faults: number;
@@ -85,6 +86,7 @@ export function resultOf(
       lossyElections: world.collections.loss.elections,
       lossyMidway: world.collections.loss.electionsMidway,
       ...world.bulk.sums,
+      ...NO_ARCHIVE,
     },
   };
 }

@@ -7,6 +7,8 @@
  * for its seed.
  */
 
+import { Archives } from "./archive/archives.ts";
+import { withArchive } from "./archive/parameters.ts";
 import { playCareless } from "./careless/play.ts";
 import type { Clients } from "./clients.ts";
 import { CollectionClients } from "./collections/clients.ts";
@@ -55,6 +57,8 @@ export interface RunOptions {
   readonly schedule?: ScheduleName | "none";
   /** Lets a careless operator take the place of the clients and the faults. */
   readonly careless?: boolean;
+  /** Lets an archive follow the group. The run has no schedule, and its own epilogue. */
+  readonly archives?: boolean;
   /** Leaves out the scenarios that follow the recovery, unless the schedule needs them. */
   readonly skipsEpilogue?: boolean;
   /** Overrides the parameters drawn from the seed. */
@@ -75,7 +79,9 @@ const CHECK_EVERY_MS = 100;
 export function runSeed(options: RunOptions): RunResult {
   const { seed, keepsTrace = false, sabotage, schedule, change } = options;
   if (options.careless) return runCareless(seed, keepsTrace);
-  const drawn = drawParameters(seed, schedule);
+  const drawn = options.archives
+    ? withArchive(drawParameters(seed, "none"))
+    : drawParameters(seed, schedule);
   const plain =
     schedule === undefined ? { schedule: "none", membership: undefined, losesWrites: false } : {};
   const parameters: Parameters = change === undefined ? drawn : { ...drawn, ...plain, ...change };
@@ -84,13 +90,14 @@ export function runSeed(options: RunOptions): RunResult {
   const clients = new GroupClients(world);
   const faults = new GroupFaults(world, clients);
   const hotKeys = new HotKeyClients(world);
-  const playsEpilogue = !options.skipsEpilogue || parameters.needsEpilogue === true;
-  const undecided = simulate({ world, clients, hotKeys, faults, playsEpilogue });
+  using archives = parameters.archive && new Archives(world, parameters.archive);
+  const playsEpilogue = !archives && (!options.skipsEpilogue || parameters.needsEpilogue === true);
+  const undecided = simulate({ world, clients, hotKeys, faults, archives, playsEpilogue });
   const sums = { faults: faults.count, undecided, sharedBatches: hotKeys.sharedBatches };
   const changedGroups = Number(haveMembersChanged(world));
   const members = { changedGroups, ...world.admissions.sums };
   const result = resultOf(world, { ...members, ...sums, ...world.forwarded.sums });
-  return { ...result, parameters };
+  return { ...result, sums: { ...result.sums, ...archives?.sums }, parameters };
 }
 
 function runCareless(seed: number, keepsTrace: boolean): RunResult {
@@ -110,11 +117,12 @@ interface Parts {
   readonly clients: Clients;
   readonly hotKeys: HotKeyClients;
   readonly faults: GroupFaults;
+  readonly archives: Archives | undefined;
   readonly playsEpilogue: boolean;
 }
 
 /** Returns the number of histories that the checker could not decide. */
-function simulate({ world, clients, hotKeys, faults, playsEpilogue }: Parts): number {
+function simulate({ world, clients, hotKeys, faults, archives, playsEpilogue }: Parts): number {
   const { parameters, clock } = world;
   const recovery = new Recovery(world, clients);
   const transactions = new TransactionClients(world);
@@ -134,6 +142,7 @@ function simulate({ world, clients, hotKeys, faults, playsEpilogue }: Parts): nu
     const { play } = SCHEDULES[parameters.schedule as ScheduleName];
     new Stage(world, { clients, transactions, connected }).play(play);
   }
+  archives?.start();
   playLoss(groupStageOf(world, clients));
   // A schedule goes on until its bug has lost a write, so this check starts only now.
   watchCommittedQuorums(world);
@@ -147,6 +156,7 @@ function simulate({ world, clients, hotKeys, faults, playsEpilogue }: Parts): nu
   fullMemory.start();
   functions.start();
   flushes.start();
+  archives?.workload.start();
   faults.start();
   world.runUntil(() => false, parameters.faultsMs);
   clients.stop();
@@ -158,6 +168,7 @@ function simulate({ world, clients, hotKeys, faults, playsEpilogue }: Parts): nu
   connected.stop();
   functions.stop();
   flushes.stop();
+  archives?.workload.stop();
   const stopReviving = faults.heal();
   world.bulk.heal();
   fullMemory.stop();
@@ -207,6 +218,7 @@ function simulate({ world, clients, hotKeys, faults, playsEpilogue }: Parts): nu
   stopReviving();
   if (playsEpilogue) playEnding(world, lateStageOf(world, recovery));
   world.bulk.conclude();
+  archives?.playEnding(lateStageOf(world, recovery));
   return undecided + unjudged;
 }
 

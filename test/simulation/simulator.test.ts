@@ -19,6 +19,7 @@ import { INJECTED_BUGS } from "./injected-bugs.ts";
 import type { Rule } from "./invariants/violation.ts";
 import type { Parameters as SimulationParameters } from "./parameters.ts";
 import { runSeed } from "./run.ts";
+import { withService } from "./world/sabotage.ts";
 import type { ClientService, Sabotage } from "./world/world.ts";
 
 const SEEDS_MAX = 30;
@@ -43,21 +44,6 @@ function firstBroken(
     }
   }
   return undefined;
-}
-
-/** Replaces some of the service methods that clients call, on every node. */
-function withService(change: (service: ClientService) => Partial<ClientService>): Sabotage {
-  return {
-    service: (service) => ({
-      readLocal: (key) => service.readLocal(key),
-      readLinearizable: (key) => service.readLinearizable(key),
-      execute: (transaction) => service.execute(transaction),
-      settle: (doubtful) => service.settle(doubtful),
-      promote: (options) => service.promote(options),
-      configure: (wanted) => service.configure(wanted),
-      ...change(service),
-    }),
-  };
 }
 
 /** Replaces the handling of plain puts, on every node. */

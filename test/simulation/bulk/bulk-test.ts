@@ -9,4 +9,8 @@ export function testBulkTransfer(runs: readonly BulkSums[]): void {
     const steps = ["acceptedOffers", "images", "files", "startsFromFile"] as const;
     expect(steps.filter((step) => runs.every((sums) => sums[step] === 0))).toEqual([]);
   });
+  test.if(HAS_SEEDS_OF_PUSH)("those seeds adopt and cancel checkpoints into files", () => {
+    const steps = ["adoptedCheckpoints", "canceledCheckpoints"] as const;
+    expect(steps.filter((step) => runs.every((sums) => sums[step] === 0))).toEqual([]);
+  });
 }

@@ -1,9 +1,16 @@
 /** The snapshot files and images of a simulated disk. A power failure undoes unsynced changes. */
-import { type Directory, StorageError } from "#core/contracts/interfaces/storage.ts";
+import {
+  type Directory,
+  type GrowingFile,
+  StorageError,
+} from "#core/contracts/interfaces/storage.ts";
 import type { DiskConditions, DiskUser } from "#playground/simulation/disk.ts";
 import { ProcessKilled } from "#playground/simulation/process-gate.ts";
 
 const damaged = (name: string) => new StorageError(`the file ${name} is missing or damaged`);
+
+/** Calls `end` when a sync on another thread has ended, unless the process dies first. */
+export type Later = (end: (succeeds: boolean) => void) => void;
 
 export class SimulatedDirectory {
   /** By name. No buffer is ever changed, so copies can share them. */
@@ -31,8 +38,9 @@ export class SimulatedDirectory {
     this.#cached = new Map(this.#synced);
   }
 
-  open(conditions: DiskConditions, user: Pick<DiskUser, "alive">): Directory {
-    return {
+  /** `later` runs the syncs of growing files, which never end without it. */
+  open(conditions: DiskConditions, user: Pick<DiskUser, "alive">, later?: Later): Directory {
+    const directory: Directory = {
       damaged,
       list: () => this.names,
       spareBytes: () => (conditions.full ? 0 : Number.POSITIVE_INFINITY),
@@ -52,6 +60,27 @@ export class SimulatedDirectory {
         if (synced) this.#synced.set(name, file);
         if (synced && position === 0) this.#syncRemovals();
       },
+      create: (name) => this.#growing(name, directory, later),
+    };
+    return directory;
+  }
+
+  #growing(name: string, directory: Directory, later: Later | undefined): GrowingFile {
+    let position = 0;
+    let isClosed = false;
+    return {
+      append: (parts) => {
+        directory.write(name, { position, parts: [...parts], synced: false });
+        for (const { length } of parts) position += length;
+      },
+      finish: (done) =>
+        later?.((succeeds) => {
+          const isDurable = succeeds && !isClosed;
+          if (isDurable) this.#synced.set(name, this.#cached.get(name) as Buffer);
+          if (isDurable) this.#syncRemovals();
+          done(isDurable);
+        }),
+      close: () => (isClosed = true),
     };
   }
 

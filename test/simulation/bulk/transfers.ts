@@ -4,19 +4,22 @@ import type { PeerMessage } from "#core/contracts/protocol/messages.ts";
 import type { Build } from "#core/contracts/protocol/replica-state.ts";
 import { createStream } from "#playground/simulation/draw.ts";
 import type { Process } from "#playground/simulation/machine.ts";
-import { chance } from "../draw.ts";
+import { chance, pick } from "../draw.ts";
 import type { NodeMachine } from "../world/node-machine.ts";
 import { DiskSize } from "./disk-size.ts";
 import { DiskWithFiles } from "./disk-with-files.ts";
+import type { CheckpointSums } from "./log.ts";
+import { drawLogPace } from "./parameters.ts";
 
 /** The fractions of the processes that run another build, and whose disk has no room for rows. */
 const SHARES = { otherBuild: 0.1, refusesRows: 0.3 };
 /** The fraction of the runs without a schedule whose disks have a size. */
 const SIZED = 0.4;
+const BLOCK_BYTES = [1, 100, 1_000];
 /** A node tries again ten seconds after its rows were refused. */
 const RELEASE_MS = 30_000;
 
-export interface BulkSums {
+export interface BulkSums extends CheckpointSums {
   acceptedOffers: number;
   /** Those that a follower has restored. */
   images: number;
@@ -29,6 +32,8 @@ interface BulkWorld {
   readonly parameters: {
     readonly seed: number;
     readonly schedule: string;
+    readonly careless?: unknown;
+    readonly rowsOnly?: boolean;
     readonly limits: { readonly bulkEntries?: number | undefined };
   };
   readonly machines: readonly NodeMachine[];
@@ -38,7 +43,14 @@ interface BulkWorld {
 
 export class BulkTransfers {
   readonly #world: BulkWorld;
-  readonly #sums = { acceptedOffers: 0, images: 0, startsFromFile: 0 };
+  readonly #sums = {
+    acceptedOffers: 0,
+    images: 0,
+    startsFromFile: 0,
+    begunCheckpoints: 0,
+    adoptedCheckpoints: 0,
+    canceledCheckpoints: 0,
+  };
   /** Includes those that were replaced. */
   readonly #disks = new Set<DiskWithFiles>();
   /** The slots that were sent no image since their last offer. */
@@ -59,7 +71,8 @@ export class BulkTransfers {
   }
 
   /** Returns the build of the new process. */
-  starting({ disk, id }: NodeMachine, { name }: Process): Build | undefined {
+  starting({ disk, id }: NodeMachine, process: Process): Build | undefined {
+    const { name } = process;
     const { seed, limits, schedule } = this.#world.parameters;
     const random = createStream(seed, `bulk transfer of ${name}`);
     const isOn = limits.bulkEntries !== undefined;
@@ -73,8 +86,23 @@ export class BulkTransfers {
       // No room is enough for a file that stays while the data grows without a limit.
       const mayRefuse = isOn && !this.#isHealed && disk.size === undefined;
       disk.refusesRows = mayRefuse && chance(random, SHARES.refusesRows);
+      this.#addLog(disk, process);
     }
     return isOn ? { id: chance(random, SHARES.otherBuild) ? "2" : "1", crc32 } : undefined;
+  }
+
+  #addLog(disk: DiskWithFiles, { name, clock }: Process): void {
+    const { seed, schedule, careless, rowsOnly } = this.#world.parameters;
+    const random = createStream(seed, `log of ${name}`);
+    const isRandom = schedule === "none" && careless === undefined && !rowsOnly;
+    disk.logHost = {
+      pace: isRandom ? drawLogPace(seed, random) : undefined,
+      // Each block is padded, which a node does not foresee, and a disk with a size would notice.
+      ...(disk.size === undefined && { blockBytes: isRandom ? pick(random, BLOCK_BYTES) : 1 }),
+      random,
+      sums: this.#sums,
+      after: (ms, call) => void clock.after(ms, call),
+    };
   }
 
   died(machine: NodeMachine, { machineUp }: Process): void {
@@ -114,6 +142,7 @@ export class BulkTransfers {
   /** Waits until no running node has a file, and checks the rows that have replaced them. */
   conclude(): void {
     const world = this.#world;
+    for (const { logHost } of this.#disks) if (logHost) logHost.pace = undefined;
     const hasFile = ({ disk, process }: NodeMachine) =>
       process !== undefined && disk instanceof DiskWithFiles && disk.directory.names.length > 0;
     if (!world.pollUntil(() => !world.machines.some(hasFile), RELEASE_MS)) {

@@ -33,6 +33,8 @@ export class CollectionChecks {
   readonly keys: readonly string[];
   /** The lists of the blocked clients. The history has the other keys. */
   readonly blockingKeys: readonly string[];
+  /** The collections of other clients, whose members are no orphans. */
+  otherKeys: readonly string[] = [];
   readonly history: History;
   readonly loss = new LossChecks();
   readonly #broken: (rule: Rule, message: string, key?: string) => void;
@@ -133,7 +135,8 @@ export class CollectionChecks {
     const texts = new Set<string>();
     for (const replica of replicas) {
       const held = this.#readAll(replica);
-      const owned = held.reduce((sum, it) => sum + it.entries.length + it.records.length, 0);
+      const all = [...held, ...this.otherKeys.flatMap((key) => readStored(replica, key) ?? [])];
+      const owned = all.reduce((sum, it) => sum + it.entries.length + it.records.length, 0);
       const orphans = replica.collections.members - owned;
       if (orphans !== 0) return `a replica has ${orphans} members that belong to no key`;
       const expiring = this.keys.find((key) => replica.get(key)?.expiresAtMs !== undefined);

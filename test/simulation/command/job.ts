@@ -10,7 +10,14 @@ import { aloneRun } from "../schedules/play-alone.ts";
 import type { ScheduleName } from "../schedules/schedules.ts";
 
 export type Job = { readonly partitioned: boolean; readonly bug?: InjectedBug | undefined } & (
-  | { readonly seed: number; readonly usesSchedules: boolean; readonly careless?: boolean }
+  | {
+      readonly seed: number;
+      readonly usesSchedules: boolean;
+      readonly careless?: boolean;
+      readonly archives?: boolean;
+      /** Runs a group without a schedule and without checkpoints into files. */
+      readonly rowsOnly?: boolean;
+    }
   /** The only faults are those of this schedule. */
   | { readonly schedule: string; readonly skipsEpilogue: boolean }
 );
@@ -21,6 +28,8 @@ export function runJob(job: Job, keepsTrace = false): SimulatedRun {
   if ("seed" in job) {
     const options = { seed: job.seed, keepsTrace };
     if (job.careless) return runSeed({ ...options, careless: true });
+    if (job.archives) return runSeed({ ...options, archives: true });
+    if (job.rowsOnly) return runSeed({ ...options, schedule: "none", change: { rowsOnly: true } });
     const run = job.partitioned ? runClusterSeed : runSeed;
     return run(job.usesSchedules ? options : { ...options, schedule: "none" });
   }

@@ -2,7 +2,7 @@
 import { availableParallelism } from "node:os";
 import { Command, InvalidArgumentError } from "commander";
 import type { InjectedBug } from "#core/contracts/injected-bug.ts";
-import { CARELESS_BUGS, CLUSTER_BUGS, INJECTED_BUGS } from "../injected-bugs.ts";
+import { ARCHIVE_BUGS, CARELESS_BUGS, CLUSTER_BUGS, INJECTED_BUGS } from "../injected-bugs.ts";
 
 export interface SimulateOptions {
   readonly seed: number;
@@ -20,6 +20,7 @@ export interface SimulateOptions {
   /** Whether every tenth seed starts with a schedule. */
   readonly usesSchedules: boolean;
   readonly careless: boolean;
+  readonly archives: boolean;
   /** If set, skip the seeds whose runs have none of these. */
   readonly only: "flushes" | "returns" | undefined;
   /** Search for these injected bugs, and print how many seeds each one needs. */
@@ -46,6 +47,7 @@ interface Flags {
   flushes?: boolean;
   returns?: boolean;
   careless?: boolean;
+  archives?: boolean;
 }
 
 /** Exits with code 2 if an option is invalid. */
@@ -69,6 +71,7 @@ export function readOptions(args: readonly string[]): SimulateOptions {
     listsBugs: flags.bugs === true,
     usesSchedules: flags.schedules && only === undefined,
     careless: flags.careless ?? named.some((bug) => Object.hasOwn(CARELESS_BUGS, bug)),
+    archives: flags.archives ?? named.some((bug) => Object.hasOwn(ARCHIVE_BUGS, bug)),
     only,
     measuredBugs: flags.table === true ? bugsOf(partitioned) : flags.table,
     bug: flags.bug,
@@ -111,6 +114,7 @@ function createCommand(): Command {
     .option("--flushes", "run only the seeds that have flushes; implies --no-schedules")
     .option("--returns", "the same for the seeds in which removed members may return")
     .option("--careless", "let an operator mix up volumes, and then follow the nodes' advice")
+    .option("--archives", "let an archive follow each group, and check its marks and undos")
     .option(
       "--table [names...]",
       "search for these bugs or all, without schedules, and print the design document's table",

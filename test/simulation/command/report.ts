@@ -34,11 +34,26 @@ export function formatSums(sums: RunSums | undefined): string {
   parts.push(
     `${count(sums.acceptedOffers)} accepted offers, ${count(sums.images)} images`,
     `${count(sums.files)} snapshot files with ${count(sums.startsFromFile)} starts from one`,
+    `${count(sums.begunCheckpoints)} checkpoints into files (${count(sums.adoptedCheckpoints)} ` +
+      `adopted, ${count(sums.canceledCheckpoints)} canceled)`,
   );
+  if (sums.archives > 0) parts.push(...archiveParts(sums));
   if (sums.undecided > 0) {
     parts.push(`${count(sums.undecided)} histories too complex to check`);
   }
   return parts.join(", ");
+}
+
+function archiveParts(sums: RunSums): string[] {
+  return [
+    `${count(sums.archives)} archives with ${count(sums.marks)} marks`,
+    `${count(sums.bases)} bases (${count(sums.overlappingBases)} overlapping)`,
+    `${count(sums.gaps)} gaps, ${count(sums.flushLines)} flush lines`,
+    `${count(sums.archivedLosses)} losses of archived writes`,
+    `${count(sums.restores)} restores (${count(sums.refusedRestores)} more refused)`,
+    `${count(sums.undos)} undos (${count(sums.undoneKeys)} keys undone, ` +
+      `${count(sums.skippedKeys)} skipped, ${count(sums.racedKeys)} of those written meanwhile)`,
+  ];
 }
 
 /** The parameters, trace and verdict of one run. */

@@ -4,7 +4,7 @@
  * change it at all; see reached-bugs.ts.
  */
 import type { InjectedBug } from "#core/contracts/injected-bug.ts";
-import { CARELESS_BUGS } from "../injected-bugs.ts";
+import { ARCHIVE_BUGS, CARELESS_BUGS } from "../injected-bugs.ts";
 import { CLUSTER_SCHEDULES } from "../partitioned/schedules/schedules.ts";
 import { SCHEDULES } from "../schedules/schedules.ts";
 import type { SimulateOptions } from "./options.ts";
@@ -12,33 +12,44 @@ import { ProgressLine } from "./progress.ts";
 import { count } from "./report.ts";
 import { type JobResult, Workers } from "./workers.ts";
 
+interface SearchOptions extends Pick<SimulateOptions, "workers" | "partitioned"> {
+  readonly rowsOnly?: boolean;
+}
+
+type Mode = "plain" | "careless" | "archives";
+
+function modeOf(bug: InjectedBug): Mode {
+  if (Object.hasOwn(CARELESS_BUGS, bug)) return "careless";
+  return Object.hasOwn(ARCHIVE_BUGS, bug) ? "archives" : "plain";
+}
+
 export class BugSearch implements Disposable {
   readonly #workers: Workers;
-  readonly #partitioned: boolean;
+  readonly #kind: Omit<SearchOptions, "workers">;
   readonly #controls = new Map<string, Promise<JobResult>>();
 
-  constructor({ workers, partitioned }: Pick<SimulateOptions, "workers" | "partitioned">) {
+  constructor({ workers, partitioned, rowsOnly = false }: SearchOptions) {
     this.#workers = new Workers({ size: workers, recordsReached: true });
-    this.#partitioned = partitioned;
+    this.#kind = { partitioned, rowsOnly };
   }
 
   /** The run of this seed without a bug. */
-  control(seed: number, careless = false): Promise<JobResult> {
-    const run = () => this.run(seed, undefined, careless);
-    return this.#controls.getOrInsertComputed(`${seed} ${careless}`, run);
+  control(seed: number, mode: Mode = "plain"): Promise<JobResult> {
+    const run = () => this.run(seed, undefined, mode);
+    return this.#controls.getOrInsertComputed(`${seed} ${mode}`, run);
   }
 
   /** Whether this seed fails with the bug, and only with it. */
   async finds(seed: number, bug: InjectedBug): Promise<boolean> {
-    const careless = Object.hasOwn(CARELESS_BUGS, bug);
-    const { violation, reached } = await this.control(seed, careless);
+    const mode = modeOf(bug);
+    const { violation, reached } = await this.control(seed, mode);
     if (violation !== undefined || reached?.includes(bug) === false) return false;
-    return (await this.run(seed, bug, careless)).violation !== undefined;
+    return (await this.run(seed, bug, mode)).violation !== undefined;
   }
 
-  run(seed: number, bug: InjectedBug | undefined, careless = false): Promise<JobResult> {
-    const kind = { partitioned: this.#partitioned, usesSchedules: false, careless };
-    return this.#workers.run({ seed, bug, ...kind });
+  run(seed: number, bug: InjectedBug | undefined, mode: Mode = "plain"): Promise<JobResult> {
+    const modes = { careless: mode === "careless", archives: mode === "archives" };
+    return this.#workers.run({ seed, bug, ...this.#kind, ...modes, usesSchedules: false });
   }
 
   [Symbol.dispose](): void {

@@ -113,7 +113,7 @@ export class Scenarios {
   laggingFailover(): void {
     const { world, random, victims, injector } = this.#parts;
     const leader = this.#leader();
-    if (leader === undefined) {
+    if (leader === undefined || world.machines.length === 1) {
       return;
     }
     const others = world.machines.filter(({ slot }) => slot !== leader);

@@ -58,6 +58,8 @@ export const RULES = {
   functions: "every partition runs the last library that was loaded, or one that is in doubt",
   lock: "SET NX gives a lock to one client, and WATCH detects a key that was created and deleted",
   watch: "a watch delivers only committed writes, and ends with the state of the store",
+  archive: "each mark of an archive is a state that the group had committed at the mark's time",
+  undo: "an undo puts back the keys of its window, and never overwrites a later write",
   equal: "all replicas converge after the faults heal",
   progress: "writes succeed after the faults heal",
   members: "every change of members completes, all members agree, and removed nodes know it",

@@ -98,13 +98,16 @@ function needsPerson(process: SimulatedProcess, leader: SimulatedProcess): boole
  * Whether this node's MEMBERS, or a membership that it or a listed node has stored, has the current
  * address of any member. All of those members may have been removed or have moved since its start.
  */
-function canFindGroup(process: SimulatedProcess, { leader, processes }: World): boolean {
+function canFindGroup(process: SimulatedProcess, world: World): boolean {
+  const { leader, processes } = world;
   const listed = process.node.settings.members ?? [];
   const stored = processes
     .filter((other) => other === process || listed.includes(other.node.settings.address))
     .flatMap(({ node }) => node.group.roster.unmoved?.members ?? []);
   const known = [...listed, ...stored.map(({ address }) => address)];
-  return leader?.node.group.roster.members.some(({ address }) => known.includes(address)) ?? false;
+  // A node that has always been alone keeps its first address in the membership when it moves.
+  const members = leader?.node.group.roster.members ?? [];
+  return members.some(({ address }) => known.includes(world.machine(machineAt(address)).address));
 }
 
 /** Whether a member was added or removed, which a new address does not count as. */

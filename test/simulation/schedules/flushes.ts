@@ -4,7 +4,7 @@ import { failOver } from "./collections.ts";
 import type { Stage } from "./stage.ts";
 
 /** Writes each page once. */
-function filled(stage: Stage) {
+export function filled(stage: Stage) {
   const clients = new FlushClients(stage.world, 1, (process) => process);
   function run(slot: number, kind: FlushRequest): void {
     let isAnswered = false;

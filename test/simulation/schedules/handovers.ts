@@ -55,6 +55,22 @@ export function successorComesLate(stage: Stage): void {
   }
 }
 
+/** Node 0 stops while its simulated delay holds many writes, which its successor must not lack. */
+export function successorBehindDelay(stage: Stage): void {
+  const { world } = stage;
+  stage.delayWrites(0, 500);
+  for (let count = 0; count < 50; count++) {
+    stage.ask(0, "write", world.clientKeys[0] as string);
+    stage.pass(5);
+  }
+  stage.delayWrites(0, 0);
+  // The rule `prefers` judges the reply that decides a pre-vote, so node 0 must be last to reply.
+  world.network.slowDown(0, 10);
+  stage.at(0).leave();
+  stage.until("node1 leads", () => stage.leads(1));
+  world.network.slowDown(0, 1 / 10);
+}
+
 /** A promotion lets the running leader commit the writes that it has accepted. */
 export function promotionUnderLoad(stage: Stage): void {
   stage.delayWrites(0, 100);

@@ -3,7 +3,7 @@ import { afterAll, expect, test } from "bun:test";
 import type { InjectedBug } from "#core/contracts/injected-bug.ts";
 import { LONG_SUITE } from "../../support/runner/tier.ts";
 import { Workers } from "../command/workers.ts";
-import { CARELESS_BUGS, CLUSTER_BUGS, INJECTED_BUGS } from "../injected-bugs.ts";
+import { ARCHIVE_BUGS, CARELESS_BUGS, CLUSTER_BUGS, INJECTED_BUGS } from "../injected-bugs.ts";
 import { QUICKLY_FOUND } from "../transactions/quickly-found.ts";
 import { SCHEDULES } from "./schedules.ts";
 
@@ -26,7 +26,7 @@ test.each(Object.keys(SCHEDULES))("the schedule %s holds without an injected bug
 /** See transactions/injected-bugs.test.ts and partitioned/schedules. */
 const ELSEWHERE: readonly string[] = [
   ...QUICKLY_FOUND,
-  ...Object.keys({ ...CLUSTER_BUGS, ...CARELESS_BUGS }),
+  ...Object.keys({ ...CLUSTER_BUGS, ...CARELESS_BUGS, ...ARCHIVE_BUGS }),
 ];
 
 test("every injected bug has a schedule that detects it", () => {

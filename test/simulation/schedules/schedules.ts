@@ -430,6 +430,26 @@ export const SCHEDULES = {
     needs: { ...THREE, ...FLAPPING },
     play: (stage) => lateRetry(stage, 0),
   },
+  "successor-delayed": {
+    finds: undefined,
+    needs: { ...AUTOMATIC, writeQuorum: 0, priorities: [3, 2] },
+    play: handovers.successorBehindDelay,
+  },
+  "renumbered-in-walk": {
+    finds: "walk-ascends",
+    needs: { ...NO_TOMBSTONES, clients: { ...CLIENTS, keys: 32 } },
+    play: files.renumberedInWalk,
+  },
+  "flush-in-checkpoint": {
+    finds: "checkpoint-survives",
+    needs: { ...ASYNCHRONOUS, nodes: 1 },
+    play: files.flushInCheckpoint,
+  },
+  "rows-in-checkpoint": {
+    finds: "released-in-checkpoint",
+    needs: THREE,
+    play: files.rowsInCheckpoint,
+  },
 } as const satisfies Record<string, Schedule>;
 
 export type ScheduleName = keyof typeof SCHEDULES;

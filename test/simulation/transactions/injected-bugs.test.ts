@@ -14,7 +14,8 @@ const SEEDS_MAX = 300;
 /** The searches share the runs without a bug, so the first slow one takes longest. */
 const SEARCH_MS_MAX = 900_000;
 
-const search = new BugSearch({ workers: 1, partitioned: false });
+// Checkpoints into files would only make these searches slower.
+const search = new BugSearch({ workers: 1, partitioned: false, rowsOnly: true });
 afterAll(() => search[Symbol.dispose]());
 
 test.each([...QUICKLY_FOUND, ...ALSO_SCRIPTED])(

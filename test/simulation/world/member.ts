@@ -17,6 +17,7 @@ import {
 } from "#playground/simulation/group-machine.ts";
 import { PLAIN_SETTINGS } from "#playground/simulation/plain-settings.ts";
 import { createTraceLogger } from "#playground/simulation/trace-logger.ts";
+import type { CommittedStates } from "../archive/committed-states.ts";
 import { DiskWithFiles } from "../bulk/disk-with-files.ts";
 import type { BulkTransfers } from "../bulk/transfers.ts";
 import type { CollectionChecks } from "../collections/checks.ts";
@@ -44,6 +45,7 @@ export interface Surroundings extends GroupWorld {
   readonly forgotten: ForgottenLeaders;
   readonly bulk: BulkTransfers;
   readonly upgrades: Upgrades;
+  readonly committedStates: CommittedStates | undefined;
   readonly hasLostFounder: boolean;
   readonly machines: readonly Member[];
   died(member: Member): void;
@@ -129,6 +131,7 @@ export class Member extends GroupMachine {
       createEngine: (leader) => {
         world.forgotten.elected(leader.epoch, this);
         world.proposals.observe(leader);
+        world.committedStates?.observe(leader);
         return world.forwarded.observe(world.collections.createEngine(leader, gate));
       },
       settings: { ...settingsOf(world, this), ...this.configured },

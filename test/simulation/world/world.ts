@@ -9,6 +9,7 @@ import type { Entry } from "#core/entries/formats/entry.ts";
 import { createStream } from "#playground/simulation/draw.ts";
 import type { SimulatedProcess } from "#playground/simulation/group-machine.ts";
 import type { GroupService } from "#playground/simulation/group-service.ts";
+import type { CommittedStates } from "../archive/committed-states.ts";
 import { CollectionChecks } from "../collections/checks.ts";
 import type { Site } from "../collections/sites.ts";
 import { collectionKeysOf } from "../collections/workload.ts";
@@ -68,6 +69,8 @@ export class World extends SimulatedWorld<Member> {
   readonly candidates: Candidates;
   readonly upgrades: Upgrades;
   readonly admissions = new Admissions(this);
+  /** Set in a run with an archive. */
+  committedStates: CommittedStates | undefined;
   /** Called after each step of any process. */
   readonly observers: ((process: SimulatedProcess) => void)[] = [];
   /** Called when any node logs an event. */
@@ -172,6 +175,7 @@ export class World extends SimulatedWorld<Member> {
 
   stepped(process: SimulatedProcess): void {
     this.steps += 1;
+    this.committedStates?.noteCommits();
     // These checkers know each disk by its machine, so a careless run has its own.
     if (this.parameters.careless !== undefined) return;
     const { node, service, slot } = process;
