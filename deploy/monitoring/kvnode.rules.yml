@@ -281,3 +281,34 @@ groups:
         annotations:
           summary: "A backup of {{ $labels.namespace }}/{{ $labels.cronjob }} is three hours overdue."
           action: "Run `kubectl describe cronjob -n {{ $labels.namespace }} {{ $labels.cronjob }}`. If its runs succeed, check that Prometheus scrapes kube-state-metrics."
+
+  # For the Helm chart's writer, which is ready only while `kvnode backup --status` succeeds. This
+  # needs kube-state-metrics.
+  - name: kvnode-archives
+    rules:
+      - alert: KvnodeArchiveLags
+        expr: |
+          group by (namespace, deployment) (
+            kube_deployment_status_replicas_available{deployment=~".*kvnode.*-archive"} == 0
+          )
+        for: 5m
+        labels: { severity: ticket }
+        annotations:
+          summary: "The archive {{ $labels.namespace }}/{{ $labels.deployment }} lags, so recent writes can't be undone."
+          action: "Run `kubectl logs -n {{ $labels.namespace }} deployment/{{ $labels.deployment }}` to see why. If the pod is ready, check that Prometheus scrapes kube-state-metrics."
+
+  # For the units in deploy/systemd. This needs node_exporter with --collector.systemd.
+  - name: kvnode-systemd
+    rules:
+      # A check that succeeds becomes inactive. One that fails alternates between two other states.
+      - alert: KvnodeArchiveCheckFails
+        expr: |
+          group by (job, instance) (
+            node_systemd_unit_state{name="kvnode-archive-check.service",state="inactive"} == 0
+            or node_systemd_unit_state{name="kvnode-archive-check.timer",state="active"} == 0
+          )
+        for: 5m
+        labels: { severity: ticket }
+        annotations:
+          summary: "The archive on {{ $labels.instance }} lags or is not checked, so recent writes may not be undoable."
+          action: "Run `systemctl status 'kvnode-archive*'` on that machine to see why."

@@ -26,6 +26,7 @@ import {
   adjusted,
   type Check,
   cronJobScrape,
+  deploymentScrape,
   evaluate,
   fired,
   type Phase,
@@ -501,6 +502,33 @@ describe("alerts of the chart's backups", () => {
     for (const [alerts, ...phases] of cases) await expectAlerts(phases, alerts);
     const repaired = hold(1, { ...due, succeeded: 200 });
     await expectChecks([hold(200, failed), repaired], [fired([], "now")]);
+  });
+});
+
+describe("alerts of archives", () => {
+  const alerts = ["ArchiveLags", "ArchiveCheckFails"];
+  scenario("whose writer starts, lags or is stopped", { alerts }, async (expectAlerts) => {
+    const pods = (minutes: number, ready: number, name?: string) => {
+      return { scrape: deploymentScrape(ready, name), minutes };
+    };
+    await expectAlerts([pods(3, 0), pods(20, 1), pods(20, 0, "mail-archive")], []);
+    await expectAlerts([pods(1, 1), pods(6, 0)], ["ArchiveLags"]);
+
+    /** What node_exporter reports about the two units of the check. */
+    const units = (minutes: number, service: string, timer = "active") => {
+      const samples = Object.entries({ service, timer }).flatMap(([type, current]) =>
+        ["activating", "active", "failed", "inactive"].map((state) => {
+          const labels = `job="node",name="kvnode-archive-check.${type}",state="${state}"`;
+          return [`node_systemd_unit_state{${labels}}`, Number(state === current)] as const;
+        }),
+      );
+      return { scrape: new Map(samples), minutes };
+    };
+    const rounds = (result: string) =>
+      Array.from({ length: 6 }, () => [units(0.25, "activating"), units(1, result)]).flat();
+    await expectAlerts([units(2, "failed"), ...rounds("inactive")], []);
+    await expectAlerts(rounds("failed"), ["ArchiveCheckFails"]);
+    await expectAlerts([units(6, "inactive", "inactive")], ["ArchiveCheckFails"]);
   });
 });
 

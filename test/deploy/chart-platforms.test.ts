@@ -209,10 +209,12 @@ describe.if(has("helm"))("the chart", () => {
     cpSync(CHART, chart, { recursive: true });
     const file = join(chart, "values.yaml");
     const defaults = Bun.YAML.parse(readFileSync(file, "utf8")) as Record<string, object>;
-    const { service, claimLabels, jobPodAnnotations, ...older } = defaults;
+    const { service, claimLabels, jobPodAnnotations, archive, ...older } = defaults;
     writeFileSync(file, JSON.stringify({ ...older, auth: { enabled: true, existingSecret: "" } }));
     const values = "auth.existingSecret=own,backup.enabled=true,podMonitor.enabled=true";
-    expect(await render(values, "kvnode", chart)).toEqual(await render(values));
+    for (const each of [values, `${values},archive.enabled=true`]) {
+      expect(await render(each, "kvnode", chart)).toEqual(await render(each));
+    }
   });
 
   test("keeps the immutable fields of the StatefulSet of 1.0.0-rc.1", async () => {

@@ -45,7 +45,8 @@ describe.if(HAS_KUBERNETES && has("helm"))("a release", () => {
     const { kubectl, deploy } = await inNamespace("small");
     const standard = ["enforce", "warn"].map((it) => `pod-security.kubernetes.io/${it}=restricted`);
     await kubectl("label", "namespace", "small", ...standard);
-    const options = "backup.enabled=true,networkPolicy.enabled=true,tls.existingSecret=tls";
+    const options =
+      "backup.enabled=true,archive.enabled=true,networkPolicy.enabled=true,tls.existingSecret=tls";
     expect(await deploy(options)).not.toContain("PodSecurity");
     const machines = () => kubectl("get", "pods", "--output=jsonpath={..nodeName}");
     await waitUntil(async () => (await machines()) === "only only only", { what: "three pods" });

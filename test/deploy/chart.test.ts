@@ -24,7 +24,7 @@ import {
 
 const EVERY_OPTION =
   "tls.existingSecret=certificates,backup.enabled=true,podMonitor.enabled=true," +
-  "networkPolicy.enabled=true";
+  "networkPolicy.enabled=true,archive.enabled=true";
 const HAS_HELM = has("helm");
 const newDirectory = temporaryDirectories();
 
@@ -143,7 +143,7 @@ describe.if(HAS_HELM)("the chart", () => {
     for (const line of lines.filter((each) => each.startsWith("kvnode "))) {
       names.push((await parse(line.split(" "))).name());
     }
-    expect(names.toSorted().join(" ")).toBe("check health health remove serve");
+    expect(names.toSorted().join(" ")).toBe("backup check health health remove serve");
   });
 
   test("changes its size without a restart, and removes members only to shrink", async () => {
@@ -162,7 +162,7 @@ describe.if(HAS_HELM)("the chart", () => {
     expect(commandBeside([])).toStartWith("true ");
   });
 
-  test("sends clients only to nodes, and keeps the Secret and the backups", async () => {
+  test("sends clients only to nodes, and keeps the Secret and the claims", async () => {
     const all = await render(EVERY_OPTION);
     const { selector } = find(all, "Service").spec as { selector: object };
     const selected = all.filter((each) => {
@@ -170,7 +170,11 @@ describe.if(HAS_HELM)("the chart", () => {
     });
     expect(selected.map(({ kind }) => kind)).toEqual(["StatefulSet"]);
     const kept = all.filter(({ metadata }) => metadata.annotations?.["helm.sh/resource-policy"]);
-    expect(kept.map(({ kind }) => kind)).toEqual(["Secret", "ConfigMap", "PersistentVolumeClaim"]);
+    expect(kept.map(({ kind }) => kind)).toEqual([
+      "Secret",
+      "ConfigMap",
+      ...Array(2).fill("PersistentVolumeClaim"),
+    ]);
   });
 
   /** A real control plane takes too long to install for each push, so a small server answers. */
@@ -323,6 +327,12 @@ describe.if(HAS_HELM)("the chart", () => {
     ["backup.keepLast=0", /keepLast.* 1/],
     ["backup.keepLast=all", /keepLast.* integer/],
     ["backup.schedule=daily", /five fields/],
+    ["archive.enabled=true,archive.keep=7", /like 7d/],
+    ["archive.enabled=true,archive.destination=/archive/../tmp", /on the archive's volume/],
+    ["archive.enabled=true,archive.destination=s3://vault/shop", /set archive.existingSecret/],
+    ["archive.enabled=true,archive.existingSecret=s3", /is for S3/],
+    ["archive.enabled=true,archive.size=10", /like 10Gi/],
+    ["archive.enabled=true,archive.memoryLimit=128Mi", /at least 512Mi/],
   ])("refuses %s in one sentence", async (values, sentence) => {
     const { code, stderr } = await helm("template", "kvnode", CHART, `--set=${values}`);
     const lines = stderr.split("\n").filter((line) => !/^$|--debug|:$/.test(line));

@@ -22,7 +22,8 @@ export interface Container {
   readonly command?: readonly string[];
   readonly args?: readonly string[];
   readonly env?: readonly { name: string; value?: string; valueFrom?: Source }[];
-  readonly envFrom?: readonly { readonly configMapRef: { readonly name: string } }[];
+  readonly envFrom?: readonly { configMapRef?: { name: string }; secretRef?: { name: string } }[];
+  readonly readinessProbe?: { readonly exec?: { readonly command: string[] } };
   readonly resources?: { readonly limits?: Strings };
   readonly lifecycle?: { readonly preStop: { readonly exec: { readonly command: string[] } } };
 }
@@ -81,8 +82,10 @@ export function containersOf(resource: Resource): Container[] {
 export function launchOf(container: Container, all: readonly Resource[], podName = "kvnode-0") {
   const env: Record<string, string> = {};
   const expand = (text: string) => text.replace(/\$\((\w+)\)/g, (same, name) => env[name] ?? same);
-  for (const { configMapRef } of container.envFrom ?? []) {
-    Object.assign(env, find(all, "ConfigMap", configMapRef.name).data);
+  for (const { configMapRef, secretRef } of container.envFrom ?? []) {
+    if (configMapRef) Object.assign(env, find(all, "ConfigMap", configMapRef.name).data);
+    const secrets = (secretRef && find(all, "Secret", secretRef.name).data) ?? {};
+    for (const [name, text] of Object.entries(secrets)) env[name] = atob(text);
   }
   for (const { name, value = "", valueFrom } of container.env ?? []) {
     const text = valueFrom ? lookUp(valueFrom, all, podName) : expand(value);

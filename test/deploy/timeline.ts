@@ -102,6 +102,12 @@ export function cronJobScrape(
   );
 }
 
+/** What kube-state-metrics exports about a Deployment with this many ready pods. */
+export function deploymentScrape(ready: number, name = "kvnode-archive"): Scrape {
+  const labels = `namespace="default",deployment="${name}"`;
+  return new Map([[`kube_deployment_status_replicas_available{${labels}}`, ready]]);
+}
+
 /** Checks that exactly these alerts fired at some time or, with `"now"`, are firing at the end. */
 export function fired(alerts: readonly string[], when: "ever" | "now" = "ever"): Check {
   const firing = 'ALERTS{alertstate="firing"}';

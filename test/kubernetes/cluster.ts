@@ -16,6 +16,7 @@ export interface Pod {
   readonly status: {
     readonly conditions?: readonly { type: string; status: string }[];
     readonly containerStatuses?: readonly {
+      readonly restartCount: number;
       readonly state: { readonly running?: object };
       readonly lastState: { readonly terminated?: { readonly exitCode: number } };
     }[];

@@ -24,7 +24,7 @@ const COMMANDS = {
   deleteForGood: block("Uninstall", 1),
 };
 
-function block(heading: string, index = 0): string {
+export function block(heading: string, index = 0): string {
   const pages = ["kubernetes", "kubernetes-data", "kubernetes-recovery"];
   const lines = commandsUnder(heading, pages)[index];
   assert(lines, `"${heading}" has too few blocks of commands`);
@@ -148,20 +148,13 @@ async function untilReady(release: Release, expected: readonly boolean[]): Promi
 
 /** The second restore fails, and its cleanup must spare the first one and the backups. */
 export async function backUpAndRestore(stage: Stage): Promise<void> {
-  const { cluster, writers, image } = stage;
+  const { cluster, writers } = stage;
   const startMs = await writers.now();
   await cluster.kubectl(["create", "job", "manual", "--from=cronjob/kvnode-backup"]);
   await cluster.kubectl(["wait", "--for=condition=Complete", "job/manual", "--timeout=5m"]);
-  const [, tools = ""] = /^```yaml\n(.*?)^```/ms.exec(readFileSync(DATA_GUIDE, "utf8")) ?? [];
-  const pod = tools
-    .replace("IMAGE", `${image.repository}:${image.tag}`)
-    .replace("SECRET", "kvnode");
-  await cluster.kubectl(["create", "--filename=-"], pod);
-  await cluster.kubectl(["wait", "--for=condition=Ready", "pod/kvnode-tools", "--timeout=5m"]);
+  await startTools(stage, "kvnode-backup");
 
-  const { chartWords } = new Release(cluster, "kvnode", image, []);
-  const commands = COMMANDS.restore.replace("$CHART", chartWords);
-  const restore = `BACKUP=/backups/manual.kvbackup.zst\n${commands}`;
+  const restore = restoreCommand(stage, "/backups/manual.kvbackup.zst");
   assert.match(await cluster.shell(restore), /Point the clients/);
   const claims = () => cluster.kubectl(["get", "pvc", "--output=name"]);
   const before = await claims();
@@ -175,7 +168,22 @@ export async function backUpAndRestore(stage: Stage): Promise<void> {
   assert.deepEqual(faults, { lost: 0, extra: 0 });
 }
 
-async function restoredRelease({ cluster, image }: Stage): Promise<Release> {
+export async function startTools({ cluster, image }: Stage, claim: string): Promise<void> {
+  const [, tools = ""] = /^```yaml\n(.*?)^```/ms.exec(readFileSync(DATA_GUIDE, "utf8")) ?? [];
+  const pod = tools
+    .replace("IMAGE", `${image.repository}:${image.tag}`)
+    .replace("SECRET", "kvnode")
+    .replace("kvnode-backup", claim);
+  await cluster.kubectl(["create", "--filename=-"], pod);
+  await cluster.kubectl(["wait", "--for=condition=Ready", "pod/kvnode-tools", "--timeout=5m"]);
+}
+
+export function restoreCommand({ cluster, image }: Stage, path: string): string {
+  const { chartWords } = new Release(cluster, "kvnode", image, []);
+  return `BACKUP=${path}\n${COMMANDS.restore.replace("$CHART", chartWords)}`;
+}
+
+export async function restoredRelease({ cluster, image }: Stage): Promise<Release> {
   const [name, ...others] =
     (await cluster.helm(["list", "--short"])).match(/^kvnode-[\da-f]{6}$/gm) ?? [];
   assert(name && others.length === 0, "there is not exactly one restored release");

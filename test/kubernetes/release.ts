@@ -5,7 +5,7 @@ import type { MemberList } from "#core/contracts/api/members.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
 import { type Cluster, isReady, type Pod, shellWords } from "./cluster.ts";
 
-const CHART = join(import.meta.dir, "../../deploy/helm/kvnode");
+export const CHART = join(import.meta.dir, "../../deploy/helm/kvnode");
 const WAIT = ["--wait", "--timeout=5m"];
 /** Each probe starts kubectl, which competes with the nodes for the CPU of a small cluster. */
 export const PATIENTLY = { timeoutMs: 300_000, intervalMs: 2_000 };
@@ -134,6 +134,28 @@ export class Release {
     const leader = (await this.members()).find(({ role }) => role === "leader");
     assert(leader?.name, "the group has no leader");
     return leader.name;
+  }
+
+  /**
+   * Even a forced deletion sends SIGTERM first, and a container's first process ignores SIGKILL
+   * from within the container. The kernel does kill a process that is over its limit of CPU time.
+   */
+  async killLeader(): Promise<void> {
+    const leader = await this.leader();
+    const container = async () => {
+      return (await this.#cluster.get<Pod>("pod", leader)).status.containerStatuses?.[0];
+    };
+    const before = await container();
+    // The kill also ends this command, so only the pod's status shows whether it has worked.
+    const command = ["exec", leader, "--", "prlimit", "--pid=1", "--cpu=1:1"];
+    const output = await this.#cluster.kubectl(command).catch(String);
+    const wasKilled = async () => {
+      const after = await container();
+      assert.equal(after?.lastState.terminated?.exitCode, 137, output);
+      return after.restartCount !== before?.restartCount;
+    };
+    await waitUntil(wasKilled, { ...PATIENTLY, what: `${leader} to be killed` });
+    await this.settle();
   }
 
   /** Waits until all pods are current and ready, and are exactly the group's voters. */

@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { RELEASES } from "../../bench/guard/releases.ts";
 import { runKvnode } from "../support/processes/kvnode-process.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
+import { restoreArchive, startArchive, undoAcrossFailover } from "./archive.ts";
 import { type Cluster, isReady, outputOf, type Pod } from "./cluster.ts";
 import {
   backUpAndRestore,
@@ -47,7 +48,12 @@ export const SCENARIOS: readonly Scenario[] = [
   { name: "upgrade", title: "add cluster clients in another namespace", run: addClusterClients },
   { name: "upgrade", title: "roll back", run: ({ release }) => release.rollback() },
   { name: "drain", title: "drain each machine", run: drainEach },
-  { name: "kill", title: "kill the leader", isOutage: true, run: killLeader },
+  {
+    name: "kill",
+    title: "kill the leader",
+    isOutage: true,
+    run: ({ release }) => release.killLeader(),
+  },
   { name: "volume", title: "delete the leader's volume", run: loseVolume },
   { name: "five", title: "3→5", run: resizeTo(5) },
   { name: "five", title: "5→3", run: resizeTo(3) },
@@ -64,6 +70,14 @@ export const SCENARIOS: readonly Scenario[] = [
   { name: "wrong", title: "a wrong image, and its rollback", run: wrong("image.tag=missing") },
   { name: "wrong", title: "a wrong setting, and its rollback", run: wrong("env.EVICTION=maybe") },
   { name: "wrong", title: "a wrong peer secret, and its rollback", run: wrongSecret },
+  { name: "archive", title: "start an archive", run: startArchive },
+  {
+    name: "archive",
+    title: "kill the leader, and undo across it",
+    isOutage: true,
+    run: undoAcrossFailover,
+  },
+  { name: "archive", title: "restore the archive into a new release", run: restoreArchive },
   { name: "reinstall", title: "uninstall and install", isOutage: true, run: reinstall },
   { name: "template", title: "add a group with TLS by `helm template`", run: addByTemplate },
   { name: "backup", title: "back up, and restore into a new release", run: backUpAndRestore },
@@ -127,24 +141,6 @@ async function drainEach({ cluster, release }: Stage): Promise<void> {
     await cluster.uncordonAll();
     await release.settle();
   }
-}
-
-/**
- * Even a forced deletion sends SIGTERM first, and a container's first process ignores SIGKILL from
- * within the container. The kernel does kill a process that is over its limit of CPU time.
- */
-async function killLeader({ cluster, release }: Stage): Promise<void> {
-  const leader = await release.leader();
-  // The kill also ends this command, so only the pod's status shows whether it has worked.
-  const command = ["exec", leader, "--", "prlimit", "--pid=1", "--cpu=1:1"];
-  const output = await cluster.kubectl(command).catch(String);
-  const wasKilled = async () => {
-    const { status } = await cluster.get<Pod>("pod", leader);
-    assert.equal(status.containerStatuses?.[0]?.lastState.terminated?.exitCode, 137, output);
-    return true;
-  };
-  await waitUntil(wasKilled, { ...PATIENTLY, what: `${leader} to be killed` });
-  await release.settle();
 }
 
 async function loseVolume({ cluster, release }: Stage): Promise<void> {

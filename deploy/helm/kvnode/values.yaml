@@ -56,7 +56,8 @@ persistence:
   # The default is the cluster's default class.
   storageClass: ""
 
-# Labels for the claims of the nodes and of the backups. A StatefulSet can't change them later.
+# Labels for the claims of the nodes, the backups and the archive. A StatefulSet can't change
+# them later.
 claimLabels: {}
 
 backup:
@@ -71,6 +72,22 @@ backup:
   existingClaim: ""
   size: 10Gi
   storageClass: ""
+
+# An archive of every change, for `kvnode undo` and `kvnode restore --at`.
+archive:
+  enabled: false
+  # How far back it reaches.
+  keep: 7d
+  # s3://BUCKET/PREFIX, or a directory on the claim, which is mounted at /archive.
+  destination: /archive
+  # For S3: a Secret with S3_ACCESS_KEY_ID, S3_SECRET_ACCESS_KEY, and S3_REGION or S3_ENDPOINT.
+  existingSecret: ""
+  # Without S3: a PersistentVolumeClaim. By default, the chart creates one, and never deletes it.
+  existingClaim: ""
+  size: 10Gi
+  storageClass: ""
+  # This leaves room for an undo beside the writer.
+  memoryLimit: 1Gi
 
 # A PodMonitor, and a PrometheusRule with the alerts. Both need the Prometheus Operator.
 podMonitor:

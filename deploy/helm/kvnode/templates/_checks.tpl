@@ -9,6 +9,7 @@
 {{- include "kvnode.checkExposedPods" . }}
 {{- include "kvnode.checkClaimLabels" . }}
 {{- include "kvnode.checkOptions" . }}
+{{- if (.Values.archive).enabled }}{{ include "kvnode.archive" . | fromYaml | include "kvnode.checkArchive" }}{{ end }}
 {{- include "kvnode.checkVolumes" . }}
 {{- end }}
 
@@ -173,6 +174,28 @@ This check reads the cluster, so `helm template` skips it.
   {{- if lt (include "kvnode.bytes" $size | int64) 1048576 }}
     {{- fail (printf "%s.size=%s is not allowed: write a size with its unit, like 10Gi." $parent (include "kvnode.text" $size)) }}
   {{- end }}
+{{- end }}
+{{- end }}
+
+{{- define "kvnode.checkArchive" -}}
+{{- $keep := include "kvnode.text" .keep }}
+{{- if not (regexMatch "^[1-9][0-9]*[dhm]$" $keep) }}
+  {{- fail (printf "archive.keep=%s is not allowed: write days, hours or minutes, like 7d or 36h." $keep) }}
+{{- end }}
+{{- if regexMatch "^s3://\\w[\\w.-]*(/|$)" .destination }}
+  {{- if not .existingSecret }}
+    {{- fail "An archive on S3 needs credentials: set archive.existingSecret to a Secret with S3_ACCESS_KEY_ID and S3_SECRET_ACCESS_KEY." }}
+  {{- end }}
+{{- else if not (regexMatch "^/archive(/|$)" (clean .destination)) }}
+  {{- fail "archive.destination is not allowed: write s3://BUCKET/PREFIX, or a directory on the archive's volume, like /archive/second." }}
+{{- else if .existingSecret }}
+  {{- fail "archive.existingSecret is for S3: set archive.destination to s3://BUCKET/PREFIX, or remove it." }}
+{{- end }}
+{{- if lt (include "kvnode.bytes" .size | int64) 1048576 }}
+  {{- fail (printf "archive.size=%s is not allowed: write a size with its unit, like 10Gi." (include "kvnode.text" .size)) }}
+{{- end }}
+{{- if lt (include "kvnode.bytes" .memoryLimit | int64) 536870912 }}
+  {{- fail (printf "archive.memoryLimit=%s is not allowed: the writer and its check need at least 512Mi." (include "kvnode.text" .memoryLimit)) }}
 {{- end }}
 {{- end }}
 

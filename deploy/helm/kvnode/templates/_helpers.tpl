@@ -50,6 +50,11 @@ argocd.argoproj.io/sync-options: Prune=false,Delete=false
 {{ (.Values.service).type | default "ClusterIP" }}
 {{- end }}
 
+{{/* The values of the archive, with the defaults that --reuse-values leaves out after 1.0.0-rc.2. */}}
+{{- define "kvnode.archive" -}}
+{{ merge (deepCopy .Values.archive) (dict "keep" "7d" "destination" "/archive" "size" "10Gi" "memoryLimit" "1Gi") | toYaml }}
+{{- end }}
+
 {{/* "s" if the nodes use TLS, as in https and rediss. */}}
 {{- define "kvnode.s" -}}
 {{ if and .Values.tls.existingSecret (not .Values.tls.trustOnly) }}s{{ end }}
@@ -158,7 +163,7 @@ resources:
 {{- $own := include "kvnode.releaseLabels" $root | fromYaml }}
 {{- $labels := merge $own (dict "app.kubernetes.io/component" (last .)) ($root.Values.podLabels | default dict) -}}
 labels: {{- toYaml $labels | nindent 2 }}
-{{- $ofJobs := ne (last .) "node" | ternary $root.Values.jobPodAnnotations nil }}
+{{- $ofJobs := has (last .) (list "node" "archive") | ternary nil $root.Values.jobPodAnnotations }}
 {{- with mergeOverwrite (dict) ($root.Values.podAnnotations | default dict) ($ofJobs | default dict) }}
 annotations: {{- toYaml . | nindent 2 }}
 {{- end }}

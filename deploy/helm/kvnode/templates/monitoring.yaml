@@ -42,17 +42,27 @@ of all others.
   {{- $limited := regexReplaceAll "\\b((job:)?kvnode_\\w+|process_\\w+|up)\\b" .expr (printf "${1}%s}" $matcher) }}
   {{- $_ := replace (printf "%s}{" $matcher) (printf "%s," $matcher) $limited | set . "expr" }}
 {{- end }}
-{{- /* The last group is about the CronJob. Only the chart knows that its metrics must exist. */}}
-{{- $cronJob := printf "{namespace=%q,cronjob=\"%s-backup\"}" .Release.Namespace $name }}
-{{- range (last $rules.groups).rules }}
-  {{- $_ := regexReplaceAll "\\{cronjob=~[^}]+\\}" .expr $cronJob | set . "expr" }}
-  {{- if eq .alert "KvnodeBackupMissing" }}
-    {{- $_ := printf "%sor absent(kube_cronjob_spec_suspend%s)" .expr $cronJob | set . "expr" }}
+{{- /* The next two groups are about the CronJob and the writer. Only the chart knows that their metrics must exist. */}}
+{{- $groups := list (first $rules.groups) }}
+{{- if .Values.backup.enabled }}
+  {{- $cronJob := printf "{namespace=%q,cronjob=\"%s-backup\"}" .Release.Namespace $name }}
+  {{- range (index $rules.groups 1).rules }}
+    {{- $_ := regexReplaceAll "\\{cronjob=~[^}]+\\}" .expr $cronJob | set . "expr" }}
+    {{- if eq .alert "KvnodeBackupMissing" }}
+      {{- $_ := printf "%sor absent(kube_cronjob_spec_suspend%s)" .expr $cronJob | set . "expr" }}
+    {{- end }}
   {{- end }}
+  {{- $groups = index $rules.groups 1 | append $groups }}
 {{- end }}
-{{- if not .Values.backup.enabled }}
-  {{- $_ := initial $rules.groups | set $rules "groups" }}
+{{- if (.Values.archive).enabled }}
+  {{- $writer := printf "{namespace=%q,deployment=\"%s-archive\"}" .Release.Namespace $name }}
+  {{- range (index $rules.groups 2).rules }}
+    {{- $limited := regexReplaceAll "\\{deployment=~[^}]+\\}" .expr $writer }}
+    {{- $_ := printf "%sor absent(kube_deployment_status_replicas_available%s)" $limited $writer | set . "expr" }}
+  {{- end }}
+  {{- $groups = index $rules.groups 2 | append $groups }}
 {{- end }}
+{{- $_ := set $rules "groups" $groups }}
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata:
