@@ -182,6 +182,35 @@ describe.skipIf(!hasBrowser)("the Keys view", () => {
     await page.getByText("No key matches.").waitFor();
   });
 
+  test("takes ? and [ for a pattern, unless a key starts with the text", async () => {
+    await putAll(["q:1", "q:2", "q:10", "q:page?id=1", "q:page-id="]);
+    const page = await open({});
+    for (const [search, ...keys] of [
+      ["q:?", "q:1", "q:2"],
+      ["q:page?id=", "q:page?id=1"],
+      ["q:[2-9]", "q:2"],
+    ] as const) {
+      await page.getByRole("searchbox").fill(search);
+      await untilTexts(names(page), keys);
+    }
+  });
+
+  test("says that a key which expired during an edit has no TTL to keep", async () => {
+    await put("lease", "held", { ttl: "1h" });
+    const page = await open({ prefix: "lease", key: "lease" });
+    const ttl = page.getByLabel("TTL (optional)");
+    await button(page, "Edit").click();
+    expect(await ttl.getAttribute("placeholder")).toBe("unchanged");
+    await call("PATCH", urlOf("lease"), { ttl: "1ms" });
+    await waitUntil(async () => (await get("lease")).status === 404, { what: "the expiry" });
+    await button(page, "Save").click();
+    await page.getByText("Its TTL is gone: enter one, or your value will never expire.").waitFor();
+    expect(await ttl.getAttribute("placeholder")).toStartWith("none");
+    await ttl.fill("2 days");
+    await button(page, "Create again").click();
+    await page.getByRole("timer").getByText("1 d 23 h").waitFor();
+  });
+
   test("searches, pages, opens a key and deletes a prefix by keyboard", async () => {
     await putAll(Array.from({ length: 105 }, (_, index) => `t/many:${100 + index}`));
     await putAll(["t/other/1", "t/z"]);
@@ -218,9 +247,9 @@ describe.skipIf(!hasBrowser)("the Keys view", () => {
     const page = await open({ prefix: "price/" }, follower);
     await createKey(page, { key, value: '{"a":' });
     await page.getByText("Not sent.").waitFor();
-    await createKey(page, { key, value: '{"b":1.10,"1":2.50}', ttl: "2 days" });
-    await page.getByText("The ttl 2 days is not a duration").waitFor();
-    await page.getByLabel("TTL (optional)").fill("60h");
+    await createKey(page, { key, value: '{"b":1.10,"1":2.50}', ttl: "2 weeks" });
+    await page.getByText("The ttl 2 weeks is not a duration").waitFor();
+    await page.getByLabel("TTL (optional)").fill("3d");
     await page.keyboard.press("Enter");
     await page
       .getByText("confirmed by 1 follower (1 required) and acknowledged by leader")
@@ -241,6 +270,10 @@ describe.skipIf(!hasBrowser)("the Keys view", () => {
     expect((await get(key)).text).toContain('"value":{"b":1.10,"1":3.50}');
     await page.getByRole("timer").getByText("41 d").waitFor();
 
+    await pressByKeyboard(page, button(page, "Change TTL"));
+    await page.getByLabel("New TTL").fill("9 d 5 h 30 min");
+    await page.keyboard.press("Enter");
+    await page.getByRole("timer").getByText("9 d 5 h").waitFor();
     await pressByKeyboard(page, button(page, "Change TTL"));
     await page.getByLabel("New TTL").fill("50m");
     await page.keyboard.press("Enter");

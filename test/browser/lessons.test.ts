@@ -4,11 +4,14 @@ import { readFileSync } from "node:fs";
 import type { BrowserContextOptions, Page } from "playwright-core";
 import { hasBrowser } from "../support/browser/browser.ts";
 import {
+  boxOf,
   cardOf,
   consoleOpener,
   expectAccessible,
   pressByKeyboard,
 } from "../support/browser/console.ts";
+import { call } from "../support/http/call.ts";
+import { runUntil } from "../support/http/lessons.ts";
 import { type LabCluster, startLabCluster } from "../support/processes/lab-cluster.ts";
 
 const BOOK = "Martin Kleppmann, Designing Data-Intensive Applications (first edition), chapter";
@@ -135,6 +138,29 @@ describe.skipIf(!hasBrowser)("lessons", () => {
     expect(await moving.count()).toBe(0);
   });
 
+  test("a lesson outlasts a visit to another view, and leaves the user's keys alone", async () => {
+    const keys = `${(await lab.see()).leader?.url}/kv`;
+    for (const key of ["lesson/lag", "lesson/notes"]) {
+      await call("PUT", `${keys}/${key}`, { value: "mine" });
+    }
+    const page = await open(urlOf("lag"));
+    const { player, button, verdict } = partsOf(page);
+    await button("The old value").click();
+    await player.getByText(/Step \d of/).waitFor();
+    await page.getByRole("link", { name: "Keys", exact: true }).click();
+    await page.getByRole("searchbox").waitFor();
+    await runUntil(lab.url, ({ state }) => state === "done");
+    await page.getByRole("link", { name: "Lab", exact: true }).click();
+    await page.getByRole("link", { name: "Lessons", exact: true }).click();
+    await player.getByText(/Step \d of 5/).waitFor();
+    await player.press("End");
+    await verdict.getByText("Correct.").waitFor();
+    expect((await call("GET", keys)).body.items).toMatchObject([
+      { key: "lesson/lag", value: "mine" },
+      { key: "lesson/notes", value: "mine" },
+    ]);
+  });
+
   test("a lesson can be stopped, and one that can't start says why", async () => {
     const page = await open(urlOf("split-brain"));
     const { player, button } = partsOf(page);
@@ -150,5 +176,44 @@ describe.skipIf(!hasBrowser)("lessons", () => {
     await lab.post("/lab/node", { node: "follower2", deed: "freeze" });
     await button("A redirect").click();
     await player.getByText("follower2 is frozen.").waitFor();
+  });
+
+  describe("with seven followers", () => {
+    let large: LabCluster;
+    beforeAll(async () => {
+      large = await startLabCluster({ followers: 7, flags: [] });
+    });
+    afterAll(() => large.stop());
+
+    test("the chart of every quorum has all writes of each", async () => {
+      const page = await open(`${large.url}/#/lab?part=quorum`);
+      await partsOf(page).button("Try every quorum").click();
+      await page.getByText(/^(Inconclusive|Latency rises)/).waitFor();
+      const rows = page.getByRole("table", { name: "Latency by run" }).locator("tbody tr");
+      expect(await rows.locator("td:nth-of-type(2)").allTextContents()).toEqual(
+        Array(7).fill("40"),
+      );
+      expect(await page.locator(".lab-run").count()).toBe(7);
+    });
+
+    test("a lesson runs without a removed member, also after that has restarted", async () => {
+      const { leader } = await large.see();
+      expect((await call("DELETE", `${leader?.url}/members/follower7`)).status).toBe(200);
+      const page = await open(`${large.url}/#/lab?part=lessons&lesson=lag`);
+      const { player, button, box, verdict } = partsOf(page);
+      for (const deeds of [[], ["kill"], ["start"]]) {
+        for (const deed of deeds) await large.post("/lab/node", { node: "follower7", deed });
+        await predict(page, "The old value");
+        await player.press("End");
+        await verdict.getByText("Correct.").waitFor();
+        expect(await box("follower7").count()).toBe(0);
+        await button("Run again").click();
+      }
+      await page.getByRole("link", { name: "Faults", exact: true }).click();
+      await boxOf(page, "follower7").getByText("removed").waitFor();
+      await page.getByRole("link", { name: "Overview" }).click();
+      await cardOf(page, "Members").getByText("follower6").first().waitFor();
+      expect(await boxOf(page, "follower7").count()).toBe(0);
+    });
   });
 });

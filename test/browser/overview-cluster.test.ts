@@ -64,6 +64,11 @@ describe.skipIf(!hasBrowser)("the overview of a partitioned cluster", () => {
     await answerDialog(page, "Drain worker3");
     await boxOf(page, "worker3").getByText("draining").waitFor();
     await rowOf(page, "worker3").getByText(", 0 primaries").waitFor();
+    await page.getByRole("button", { name: "Drain worker4" }).click();
+    await answerDialog(page, "Drain worker4");
+    await page.getByText("Each partition has 3 replicas, but only 2 workers can hold").waitFor();
+    await page.getByRole("button", { name: "Stop draining worker4" }).click();
+    await rowOf(page, "worker4").getByText("up", { exact: true }).waitFor();
     await pressByKeyboard(page, page.getByRole("button", { name: "Stop draining worker3" }));
     await rowOf(page, "worker3").getByText("up", { exact: true }).waitFor();
 

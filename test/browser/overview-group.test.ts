@@ -56,6 +56,13 @@ describe.skipIf(!hasBrowser)("the overview of a group", () => {
     await cardOf(page, "Nodes").waitFor();
   });
 
+  test("opens a binary key from the first keys", async () => {
+    await call("PUT", `${group.leader.url}/kv/?key=Ymlu_w&keyEncoding=base64`, { value: "found" });
+    const page = await open(group.leader.url);
+    await cardOf(page, "First keys").getByRole("link", { name: /^bin/ }).click();
+    await cardOf(page, "Key").getByText("found", { exact: true }).waitFor();
+  });
+
   test("adds and removes a member from a follower, and explains a refusal", async () => {
     const page = await open(group.followers[0]!.url);
     const members = cardOf(page, "Members");
@@ -70,6 +77,9 @@ describe.skipIf(!hasBrowser)("the overview of a group", () => {
     await add(spare.url);
     await boxOf(page, "spare").getByText("follower").waitFor();
     await untilBody(`${spare.url}/members`, ({ changing }) => changing === null);
+    await members.getByText(`Added ${spare.url}.`).waitFor();
+    await add(spare.url);
+    await members.getByText(`${spare.url} is already a member.`).waitFor();
 
     await pressByKeyboard(page, members.getByRole("button", { name: "Remove spare" }));
     await answerDialog(page, "Remove spare");

@@ -2,7 +2,10 @@
 import { describe, expect, test } from "bun:test";
 import type { Page } from "playwright-core";
 import { ARRIVAL_ORDER } from "#playground/course/challenges/arrival-order.ts";
+import type { Challenge } from "#playground/course/challenges/challenge.ts";
 import { CHALLENGES } from "#playground/course/challenges/course.ts";
+import { movesOf } from "#playground/course/moves.ts";
+import { handInOf, solutionOf } from "#playground/course/solutions.ts";
 import { RIGHT_REPAIRS } from "../playground/right-repairs.ts";
 import { hasBrowser } from "../support/browser/browser.ts";
 import {
@@ -14,6 +17,7 @@ import {
 import { buttonOf, clickMoves, playgroundFile } from "../support/browser/playground.ts";
 
 const LAPTOP = { viewport: { width: 1366, height: 768 } };
+const CLIPBOARD = { permissions: ["clipboard-read", "clipboard-write"] };
 const urlOf = playgroundFile();
 const linkOf = (page: Page, name: string) => page.getByRole("link", { name });
 const repairedUrlOf = (number: number, repair: number) => {
@@ -28,6 +32,13 @@ async function solveFirst(page: Page): Promise<void> {
   await buttonOf(page, "Read at the leader").click();
   await page.getByText("Repaired.").waitFor();
   await linkOf(page, "Challenges").click();
+}
+
+async function copyHandIn(page: Page, name: string): Promise<string> {
+  await page.getByLabel("Your name").fill(name);
+  await buttonOf(page, "Copy the link to hand in").click();
+  await buttonOf(page, "Copied").waitFor();
+  return page.evaluate<string>("navigator.clipboard.readText()");
 }
 
 describe.if(hasBrowser)("the course", () => {
@@ -77,15 +88,10 @@ describe.if(hasBrowser)("the course", () => {
   });
 
   test("progress survives a reload, and a lecturer's browser judges it again", async () => {
-    const student = await open(urlOf("chapter=lag"), {
-      permissions: ["clipboard-read", "clipboard-write"],
-    });
+    const student = await open(urlOf("chapter=lag"), CLIPBOARD);
     await solveFirst(student);
     await student.reload();
-    await student.getByLabel("Your name").fill("<img src=x>");
-    await buttonOf(student, "Copy the link to hand in").click();
-    await buttonOf(student, "Copied").waitFor();
-    const link = await student.evaluate<string>("navigator.clipboard.readText()");
+    const link = await copyHandIn(student, "<img src=x>");
     await expectAccessible(student);
 
     const lecturer = await open(link);
@@ -100,6 +106,77 @@ describe.if(hasBrowser)("the course", () => {
     await buttonOf(lecturer, "Check it").click();
     expect(await lecturer.getByRole("alert").textContent()).toContain("edited");
     expect(await scoreOf(lecturer)).toStartWith("0 of");
+  });
+
+  test("the link to hand in has the solutions of another tab", async () => {
+    const first = await open(urlOf("challenges"), CLIPBOARD);
+    const second = await first.context().newPage();
+    await second.goto(urlOf("challenges"));
+    await solveFirst(second);
+    await first.bringToFront();
+    await first.getByText(/^1 of \d+ repaired/).waitFor();
+    expect(await scoreOf(await open(await copyHandIn(first, "Ada")))).toStartWith("1 of");
+  });
+
+  test("a link that was handed in restores progress, and keeps better solutions", async () => {
+    const [first, second] = CHALLENGES as [Challenge, Challenge];
+    const solved = ({ opening = "", solution }: Challenge, repair?: number) =>
+      solutionOf(movesOf(`${opening};${solution}`), repair);
+    const solutions = new Map([
+      [first, solved(first)],
+      [second, solved(second, RIGHT_REPAIRS[second.number]?.[0])],
+    ]);
+    const page = await open(urlOf("challenges"));
+    await solveFirst(page);
+    await page.goto(urlOf() + handInOf(solutions, "Ada"));
+    await buttonOf(page, "Restore my progress").click();
+    await page.waitForURL(/#challenges$/);
+    await page.reload();
+    expect(await scoreOf(page)).toStartWith("2 of");
+  });
+
+  test("a repair is saved although the page is reloaded during its replay", async () => {
+    const page = await open(urlOf("challenges"));
+    await linkOf(page, "Start:").click();
+    await clickMoves(page, CHALLENGES[0]?.solution ?? "");
+    // Withhold the timers without a delay, which run the replay.
+    await page.evaluate(`{
+      const start = setTimeout;
+      window.setTimeout = (work, ms) => ms && start(work, ms);
+    }`);
+    await buttonOf(page, "Read at the leader").click();
+    await page.getByText("Replaying your moves…").waitFor();
+    await page.waitForURL(/repair=/);
+    await page.reload();
+    await page.getByText("Repaired.").waitFor();
+    await linkOf(page, "Challenges").click();
+    expect(await scoreOf(page)).toStartWith("1 of");
+  });
+
+  test("a saved attack can be repaired later", async () => {
+    const page = await open(urlOf("challenges"));
+    await linkOf(page, "Start:").click();
+    await clickMoves(page, CHALLENGES[0]?.solution ?? "");
+    await linkOf(page, "Challenges").click();
+    await page.getByText("Broken, but not repaired yet").click();
+    await buttonOf(page, "Read at the leader").click();
+    await page.getByText("Repaired.").waitFor();
+    await linkOf(page, "Challenges").click();
+    expect(await scoreOf(page)).toStartWith("1 of");
+  });
+
+  test("another person's solution stays theirs, through repairs and reloads", async () => {
+    const page = await open(repairedUrlOf(2, RIGHT_REPAIRS[2]?.[0] ?? 0));
+    await page.getByText("Repaired.").waitFor();
+    await page.locator('.repair > [aria-pressed="false"]').first().click();
+    await page.locator(".repair .note").waitFor();
+    await page.waitForURL(/check=/);
+    await page.reload();
+    await buttonOf(page, "Read at the leader").click();
+    await page.getByText("Repaired.").waitFor();
+    expect(await page.locator(".repair").textContent()).toContain("To have it counted");
+    await linkOf(page, "Challenges").click();
+    expect(await scoreOf(page)).toStartWith("0 of");
   });
 
   test("with motion, the replay can be skipped to its verdict", async () => {
@@ -150,10 +227,12 @@ describe.if(hasBrowser)("the course", () => {
     await page.getByText("Goals reached.").waitFor();
   });
 
-  test("a solution that the page has played does not count", async () => {
+  test("a solution that the page has played does not count, even after a reload", async () => {
     const page = await open(urlOf("challenge=2"));
     await page.getByText("Hint").click();
     await buttonOf(page, "Play the solution").click();
+    await page.waitForURL(/check=/);
+    await page.reload();
     await buttonOf(page, "Read at the leader").click();
     await page.getByText("Repaired.").waitFor();
     await linkOf(page, "Challenges").click();

@@ -1,20 +1,26 @@
 import { describe, expect, test } from "bun:test";
-import { join } from "node:path";
-import { pathToFileURL } from "node:url";
 import { Experiment } from "#playground/course/experiment.ts";
-import { gzippedPlayground } from "#server/http/pages/playground-file.ts";
+import { version } from "../../package.json";
 import { hasBrowser } from "../support/browser/browser.ts";
 import { consoleOpener, expectAccessible, pressByKeyboard } from "../support/browser/console.ts";
-import { buttonOf } from "../support/browser/playground.ts";
-import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
+import { buttonOf, playgroundFile } from "../support/browser/playground.ts";
+
+const urlOf = playgroundFile();
 
 describe.if(hasBrowser)("the playground's experiment", () => {
-  const [open, newDirectory] = [consoleOpener(), temporaryDirectories()];
+  const open = consoleOpener();
+
+  test("explains the flat curve of a constant delay, and why its replicas match", async () => {
+    const page = await open(urlOf("experiment&from=50&to=50&versions=off"));
+    await buttonOf(page, "Run the experiment").click();
+    expect(await page.locator(".prediction .note").textContent()).toContain("delay is constant");
+    const measured = page.locator(".prediction td:nth-of-type(2)");
+    expect(await measured.allTextContents()).toEqual(Array(5).fill("50 ms"));
+    expect(await page.locator("main").textContent()).toMatch(/replicas match.*no write overtakes/);
+  });
 
   test("asks for a prediction, links its settings, and measures as Bun does", async () => {
-    const file = join(newDirectory(), "playground.html");
-    await Bun.write(file, Bun.gunzipSync(await gzippedPlayground()));
-    const page = await open(`${pathToFileURL(file)}#experiment&slow=soon`);
+    const page = await open(urlOf("experiment&slow=soon"));
     await page.getByText("This link is damaged").waitFor();
     await page.getByLabel("Longest delay").fill("100");
     await page.keyboard.press("Enter");
@@ -40,7 +46,10 @@ describe.if(hasBrowser)("the playground's experiment", () => {
     };
     const inBun = new Experiment({ minDelayMs: 0, maxDelayMs: 100, slowMs: 200 }, 1);
     while (!inBun.isDone) inBun.step();
-    const column = (await download("CSV")).split("\n").flatMap((row) => row.split(",")[4] ?? []);
+    const rows = (await download("CSV")).split("\n");
+    expect(rows[0]).toEndWith(",seed,versions,kvnode_version");
+    expect(rows[1]).toEndWith(`,1,on,${version}`);
+    const column = rows.flatMap((row) => row.split(",")[4] ?? []);
     const means = inBun.results.map(({ meanMs }) => meanMs.toFixed(3));
     expect(column).toEqual(["simulated_mean_ms", ...means]);
     expect((await download("PNG")).slice(1, 4)).toBe("PNG");

@@ -2,6 +2,7 @@
 import { describe, expect, test } from "bun:test";
 import { join } from "node:path";
 import type { Page } from "playwright-core";
+import { CHALLENGES } from "#playground/course/challenges/course.ts";
 import { gzippedPlayground } from "#server/http/pages/playground-file.ts";
 import { run } from "../playground/random-moves.ts";
 import { hasBrowser } from "../support/browser/browser.ts";
@@ -19,6 +20,17 @@ for (const engine of ENGINES) {
     expect(await runIn<string[]>(engine, entry, seeds)).toEqual(run(seeds));
   });
 }
+
+test.if(hasEngine("firefox"))("the page works in Firefox, and saves a solution", async () => {
+  const html = await Bun.file(new URL(urlOf())).text();
+  const entry = join(import.meta.dir, "playground-in-frame.ts");
+  expect(await runIn<string[]>("firefox", entry, html)).toEqual([
+    "Repaired.",
+    `1 of ${CHALLENGES.length} repaired`,
+    expect.stringContaining("the leader C had no x"),
+    "50 ms",
+  ]);
+});
 
 test("the file is below 500 KB with gzip", async () => {
   expect((await gzippedPlayground()).byteLength).toBeLessThan(500_000);
@@ -61,6 +73,27 @@ describe.if(hasBrowser)("the page", () => {
     await buttonOf(page, "Take over").click();
     await clickMoves(page, "crash A");
     expect(await page.locator(".is-crashed strong").textContent()).toBe("A");
+  });
+
+  test("on a phone, no bar covers the newest events of a story or a replay link", async () => {
+    const page = await open(urlOf("no-fence/bug/2"), { viewport: { width: 390, height: 700 } });
+    const expectUncovered = async (bar: string) => {
+      const { y = NaN, height = NaN } = (await page.locator(".sheet").boundingBox()) ?? {};
+      const { y: barY = NaN } = (await page.locator(bar).boundingBox()) ?? {};
+      expect(y + height).toBeWithin(100, barY + 1);
+    };
+    for (const step of [1, 2, 3, 4]) {
+      await page.getByText(`Step ${step} of 4`).waitFor();
+      await expectUncovered(".telling");
+      await page.locator(".telling .strong").click();
+    }
+    await page.goto(urlOf("play"));
+    await buttonOf(page, "Play").click();
+    await page.waitForURL(/check=/);
+    const link = page.url();
+    await page.goto("about:blank");
+    await page.goto(link);
+    await expectUncovered(".time");
   });
 
   test.each([

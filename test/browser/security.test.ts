@@ -143,6 +143,13 @@ describe.skipIf(!hasBrowser)("the console with TLS and tokens", () => {
     await waitUntil(() => isInView(status), { what: "the response to scroll into view" });
   });
 
+  test("a wrong token gets a sentence on how to sign in", async () => {
+    const httpCredentials = { username: "me", password: "wrong" };
+    const page = await newWindow(browser, { ignoreHTTPSErrors: true, httpCredentials });
+    expect((await page.goto(leader.url))?.status()).toBe(401);
+    expect(await page.locator("body").innerText()).toStartWith("The console needs a valid token.");
+  });
+
   test("a revoked token is not reported as an unresponsive node", async () => {
     // Playwright answers the password dialog once, and then cancels it.
     const httpCredentials = { username: "me", password: credentials.tokens.write };

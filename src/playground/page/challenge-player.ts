@@ -13,23 +13,31 @@ import { hasMotion, Player } from "./player.ts";
 import { judged, loadProgress, saveProgress } from "./progress.ts";
 import { inSlices } from "./replays.ts";
 
+/**
+ * Which parts of a solution the learner made. Only those are saved as progress. A link does not
+ * say, so this is kept in the tab's history entry, which survives a reload but is never copied.
+ */
+export interface Authorship {
+  readonly isOwnAttack: boolean;
+  readonly isOwnRepair: boolean;
+}
+
 export class ChallengePlayer extends Player {
   readonly challenge: Challenge;
   choice: Choice | undefined;
   trial: (Trial & { readonly attack: Session; readonly choice: Choice }) | undefined;
   /** Whether each repair that was tried on this attack works. */
   readonly tried = new Map<Choice, boolean>();
-  /** Whether the page played the solution for the learner, in which case no progress is saved. */
-  isShown = false;
-  /** The solved session that the URL contained, if any. It may be someone else's work. */
-  readonly #linked: Session | undefined;
+  authorship: Authorship;
   #abandon = () => {};
 
-  constructor(game: Game, challenge: Challenge) {
+  /** `authorship` is null if the game comes from a link that the tab has just opened. */
+  constructor(game: Game, challenge: Challenge, authorship: Authorship | null) {
     super(game);
     this.challenge = challenge;
-    this.#linked = this.isBroken ? this.session : undefined;
-    if (game.repair && this.isBroken) this.repair(game.repair, false);
+    const isSaved = loadProgress().get(challenge)?.endsWith(solutionOf(game.moves)) === true;
+    this.authorship = authorship ?? { isOwnAttack: isSaved || !this.isBroken, isOwnRepair: false };
+    if (game.repair && this.isBroken) this.#try(game.repair, false);
   }
 
   get attack(): Session {
@@ -46,16 +54,21 @@ export class ChallengePlayer extends Player {
     this.choice = undefined;
     this.trial = undefined;
     this.tried.clear();
-    this.isShown = showsSolution;
+    this.authorship = { isOwnAttack: !showsSolution, isOwnRepair: false };
     this.session = new Session(challenge.settings, openingOf(challenge));
     this.perform(showsSolution ? movesOf(challenge.solution) : []);
+  }
+
+  repair(choice: Choice): void {
+    this.authorship = { ...this.authorship, isOwnRepair: true };
+    this.#try(choice, hasMotion());
   }
 
   /**
    * Tries a repair, and shows its replay. The verdict is computed first, because it decides whether
    * the replay shows the learner's moves or the challenge's own solution.
    */
-  repair(choice: Choice, isAnimated = hasMotion()): void {
+  #try(choice: Choice, isAnimated: boolean): void {
     const { challenge, attack } = this;
     this.stop();
     this.choice = choice;
@@ -95,9 +108,10 @@ export class ChallengePlayer extends Player {
   /** Saves the learner's solution. One without a working repair never replaces a saved solution. */
   save(): void {
     const { challenge, trial, attack } = this;
-    const isLinked = trial?.choice === this.game.repair && attack === this.#linked;
-    if (this.isShown || isLinked || !this.isBroken) return;
-    const index = trial && !trial.harm ? challenge.repair.choices.indexOf(trial.choice) : undefined;
+    const { isOwnAttack, isOwnRepair } = this.authorship;
+    if (!isOwnAttack || !this.isBroken || this.isReplaying) return;
+    const isRepaired = isOwnRepair && trial && !trial.harm;
+    const index = isRepaired ? challenge.repair.choices.indexOf(trial.choice) : undefined;
     if (index === undefined && loadProgress().has(challenge)) return;
     const solution = solutionOf(attack.moves, index);
     judged.set(replayOf(challenge, solution), index === undefined ? "attacked" : "repaired");

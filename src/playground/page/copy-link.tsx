@@ -16,7 +16,7 @@ export function CopyLink({ text, isOff, fragment }: CopyProps) {
       setOutcome("Copied");
     } catch {
       // There is no clipboard on a plain HTTP page.
-      history.replaceState(null, "", fragment());
+      history.replaceState(history.state, "", fragment());
       setOutcome("Copy the address bar");
     }
     setTimeout(() => setOutcome(undefined), 3_000);

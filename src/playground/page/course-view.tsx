@@ -14,7 +14,7 @@ import {
 } from "../course/solutions.ts";
 import { Tick } from "./challenge-card.tsx";
 import { CopyLink } from "./copy-link.tsx";
-import { judged, loadProgress, unsaved } from "./progress.ts";
+import { judged, loadProgress, saveProgress, unsaved } from "./progress.ts";
 import { inSlices } from "./replays.ts";
 
 const VERDICTS = {
@@ -23,6 +23,8 @@ const VERDICTS = {
   attacked: "Broken, but not repaired yet",
   repaired: "Repaired",
 };
+/** The verdicts, from worst to best. */
+const RANKS: readonly Verdict[] = ["invalid", "attacked", "repaired"];
 
 interface CourseProps {
   /** The only chapter to show. By default, all chapters are shown. */
@@ -31,7 +33,8 @@ interface CourseProps {
 }
 
 export function CourseView({ chapter, handIn }: CourseProps) {
-  const [solutions] = useState(() => handIn?.solutions ?? loadProgress());
+  const progress = useProgress();
+  const solutions = handIn?.solutions ?? progress;
   const verdicts = useVerdicts(solutions);
   const isJudging = [...verdicts.values()].includes(undefined);
   const chapters = chapter ? [chapter] : CHAPTERS;
@@ -84,7 +87,11 @@ export function CourseView({ chapter, handIn }: CourseProps) {
           </section>
         ))}
       </div>
-      <HandIn solutions={handIn ? undefined : solutions} />
+      <div class="columns hand-in">
+        {!handIn && <HandIn />}
+        {handIn && !isJudging && <Restore solutions={solutions} progress={progress} />}
+        <Check />
+      </div>
       <p class="hint">
         The course follows <cite>Designing Data-Intensive Applications</cite>. A quorum here counts
         only followers, so the book's <i>w</i> is the quorum plus 1; multi-leader and leaderless
@@ -92,6 +99,17 @@ export function CourseView({ chapter, handIn }: CourseProps) {
       </p>
     </div>
   );
+}
+
+/** Returns the learner's solutions, and redraws when another tab saves one. */
+function useProgress(): Solutions {
+  const [progress, setProgress] = useState(loadProgress);
+  useEffect(() => {
+    const load = () => setProgress(loadProgress());
+    addEventListener("storage", load);
+    return () => removeEventListener("storage", load);
+  }, []);
+  return progress;
 }
 
 /** Replays the solutions one by one in the background, and returns the verdicts so far. */
@@ -106,41 +124,69 @@ function useVerdicts(solutions: Solutions): ReadonlyMap<Challenge, Verdict | und
   return verdicts;
 }
 
-function HandIn({ solutions }: { readonly solutions: Solutions | undefined }) {
+function HandIn() {
   const [name, setName] = useState("");
+  return (
+    <Card title="Hand in your solutions">
+      <Field label="First enter your name">
+        <input maxLength={NAME_LENGTH_MAX} onInput={(it) => setName(it.currentTarget.value)} />
+      </Field>
+      <CopyLink
+        key={name}
+        isOff={!name.trim()}
+        text="Copy the link to hand in"
+        fragment={() => handInOf(loadProgress(), name)}
+      />
+      <p class={unsaved.size > 0 ? "note note-uncertain" : "hint"}>
+        {unsaved.size > 0
+          ? "This browser cannot save your progress; copy the link before you close the tab."
+          : "Send the link to your lecturer. Your solutions are also saved in this browser."}
+      </p>
+    </Card>
+  );
+}
+
+interface RestoreProps {
+  /** The solutions of a link, which have all been judged. */
+  readonly solutions: Solutions;
+  readonly progress: Solutions;
+}
+
+/** Saves each of a link's solutions that gets further than the one saved in this browser. */
+function Restore({ solutions, progress }: RestoreProps) {
+  const saved = useVerdicts(progress);
+  const rankOf = (verdict: Verdict = "invalid") => RANKS.indexOf(verdict);
+  const restore = () => {
+    for (const [challenge, solution] of solutions) {
+      const verdict = judged.get(replayOf(challenge, solution));
+      if (rankOf(verdict) > rankOf(saved.get(challenge))) saveProgress(challenge, solution);
+    }
+    location.hash = "challenges";
+  };
+  return (
+    <Card title="Is this your own link?">
+      <Button small onClick={restore} disabled={[...saved.values()].includes(undefined)}>
+        Restore my progress
+      </Button>
+      <p class="hint">This adds its solutions to those that are saved in this browser.</p>
+    </Card>
+  );
+}
+
+function Check() {
   // Use only the link's fragment, because the rest may name a file on the student's computer.
   const check = ({ link = "" }) => {
     location.hash = `solutions=${link.replace(/\s/g, "").split("#solutions=")[1] ?? ""}`;
   };
   return (
-    <div class="columns hand-in">
-      {solutions && (
-        <Card title="Hand in your solutions">
-          <Field label="First enter your name">
-            <input maxLength={NAME_LENGTH_MAX} onInput={(it) => setName(it.currentTarget.value)} />
-          </Field>
-          <CopyLink
-            key={name}
-            isOff={!name.trim()}
-            text="Copy the link to hand in"
-            fragment={() => handInOf(solutions, name)}
-          />
-          <p class={unsaved.size > 0 ? "note note-uncertain" : "hint"}>
-            {unsaved.size > 0
-              ? "This browser cannot save your progress; copy the link before you close the tab."
-              : "Send the link to your lecturer. Your solutions are also saved in this browser."}
-          </p>
-        </Card>
-      )}
-      <Card title="For lecturers">
-        <Form onSubmit={check}>
-          <Field label="A link that was handed in">
-            <input name="link" required />
-          </Field>
-          <Button small>Check it</Button>
-        </Form>
-        <p class="hint">Each solution is judged again. To assign a chapter, link to its title.</p>
-      </Card>
-    </div>
+    <Card title="For lecturers">
+      <Form onSubmit={check}>
+        <Field label="A link that was handed in">
+          <input name="link" required />
+        </Field>
+        <Button small>Check it</Button>
+      </Form>
+      <p class="hint">Each solution is judged again. To assign a chapter, link to its title.</p>
+    </Card>
   );
 }

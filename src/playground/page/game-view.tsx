@@ -13,7 +13,7 @@ import { NetworkCard } from "./network-card.tsx";
 import type { Player } from "./player.ts";
 import { RepairCard } from "./repair-card.tsx";
 import { SettingsCard } from "./settings-card.tsx";
-import { Frame, Stage } from "./stage.tsx";
+import { Frame, Stage, uncoverNewestEvents } from "./stage.tsx";
 import { StoryCard, stepAfter } from "./story-card.tsx";
 import { Welcome } from "./welcome.tsx";
 
@@ -29,7 +29,7 @@ export function linkTo(player: Player): string {
 }
 
 export function GameView({ player }: { readonly player: Player }) {
-  const { challenge, story, moves } = player.game;
+  const { challenge, story, moves, checksum } = player.game;
   const { session } = player;
   const { world, findings } = session;
   const [inspected, inspect] = useState<Message | undefined>(undefined);
@@ -39,6 +39,13 @@ export function GameView({ player }: { readonly player: Player }) {
     return { step, isTakenOver: !story || moves.length > movesUpTo(story, step).length };
   });
   useUpdates(player);
+  // A replay link opens at its end. Later moves do not scroll, so that the buttons stay in place.
+  useLayoutEffect(() => {
+    if (checksum !== undefined) uncoverNewestEvents();
+  }, []);
+  useLayoutEffect(() => {
+    if (!position.isTakenOver && position.step > 0) uncoverNewestEvents();
+  }, [position, session, player.isPlaying]);
   const attempt = attemptOf(player);
   const lights = challenge?.lights;
   const lit = lights?.map((it) => findings[it]) ?? Object.values(findings);
@@ -92,11 +99,13 @@ function useUpdates(player: Player): void {
         .querySelector<HTMLElement>(".time button, .telling .strong, .repair > p")
         ?.focus({ preventScroll: true });
     }
-    attemptOf(player)?.save();
+    const attempt = attemptOf(player);
+    attempt?.save();
     const { hash } = location;
     // Keep a hash that has changed meanwhile: the learner has clicked a link, and its `hashchange`
     // event has not arrived yet.
-    const save = () => location.hash === hash && history.replaceState(null, "", linkTo(player));
+    const save = () =>
+      location.hash === hash && history.replaceState(attempt?.authorship, "", linkTo(player));
     const timer = setTimeout(save, URL_AFTER_MS);
     return () => clearTimeout(timer);
   }, [change]);

@@ -64,7 +64,7 @@ function placeOfGame(game: Game, isPrepared = false): Place {
   if (!isPrepared && game.moves.length > (game.settings.cluster?.partitions ? 5 : 100)) {
     return { tab, pending: game, view: <p aria-busy="true">Replaying the moves of this link…</p> };
   }
-  const player = challenge ? new ChallengePlayer(game, challenge) : new Player(game);
+  const player = challenge ? new ChallengePlayer(game, challenge, history.state) : new Player(game);
   const replays = checksum === undefined || linkTo(player).includes(`&check=${checksum}&`);
   return {
     tab,

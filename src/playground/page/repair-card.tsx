@@ -54,7 +54,9 @@ export function RepairCard({ player }: { readonly player: ChallengePlayer }) {
             )}
           </>
         )}
-        {player.isShown && <p class="hint">To have it counted, start over and make the moves.</p>}
+        {!player.authorship.isOwnAttack && (
+          <p class="hint">To have it counted, start over and make the moves.</p>
+        )}
         {!isPlaying && [...tried.values()].includes(true) && (
           <a class="onward" href={next ? `#challenge=${next.number}` : "#challenges"}>
             {goesOn ? "Next challenge" : afterChapter} →

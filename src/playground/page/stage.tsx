@@ -42,6 +42,18 @@ export function Stage({ session, offers, broken, seeks, inspect }: StageProps) {
   );
 }
 
+/**
+ * Scrolls the page until the end of the diagram is in view. On a phone, the controls or a story's
+ * caption are fixed to the bottom of the window, in a bar whose height depends on its text.
+ */
+export function uncoverNewestEvents(): void {
+  const bars = [...document.querySelectorAll(".telling, .controls, .time")];
+  const bar = bars.find((it) => getComputedStyle(it).position === "fixed");
+  const sheet = document.querySelector(".sheet");
+  if (!bar || !sheet) return;
+  scrollBy(0, Math.max(0, sheet.getBoundingClientRect().bottom - bar.getBoundingClientRect().top));
+}
+
 export function Frame({ message, close }: { readonly message: Message; close(): void }) {
   const dialog = useRef<HTMLDialogElement>(null);
   useLayoutEffect(() => dialog.current?.showModal(), []);

@@ -1,20 +1,15 @@
 /** The results as files. Each says that its time is simulated, since it may end up in a report. */
 import { render } from "preact";
 import type { Experiment } from "../../course/experiment.ts";
+import { csvOf } from "../../course/experiment-csv.ts";
 import { Curve, HEIGHT } from "./curve.tsx";
 
 const WIDTH = 720;
 const MARGIN = 20;
 const SCALE = 2;
 
-export function downloadCsv({ results, delays }: Experiment, guesses: readonly number[]): void {
-  const head =
-    "min_delay_ms,max_delay_ms,quorum,writes,simulated_mean_ms,theory_ms,slow_ms,predicted_ms";
-  const rows = results.map(({ quorum, writes, meanMs, theoryMs }, at) => {
-    const times = [meanMs, theoryMs, delays.slowMs, guesses[at] ?? 0].map((ms) => ms.toFixed(3));
-    return [delays.minDelayMs, delays.maxDelayMs, quorum, writes, ...times].join();
-  });
-  save("csv", `data:text/csv,${encodeURIComponent([head, ...rows, ""].join("\n"))}`);
+export function downloadCsv(experiment: Experiment, guesses: readonly number[]): void {
+  save("csv", `data:text/csv,${encodeURIComponent(csvOf(experiment, guesses))}`);
 }
 
 export async function downloadPng(experiment: Experiment, guesses: readonly number[]) {

@@ -197,7 +197,8 @@ function Results({ experiment, change }: ResultsProps) {
 }
 
 function Consistency({ experiment }: { readonly experiment: Experiment }) {
-  const { results, hasVersions } = experiment;
+  const { results, delays, hasVersions } = experiment;
+  const isConstant = delays.minDelayMs === delays.maxDelayMs;
   const headings = ["Quorum", "Stale keys at the last reply", "Stale keys at the end"];
   const stale = (keys: readonly number[]) =>
     keys.flatMap((it, at) => (it ? `${FOLLOWERS[at]}:\u00a0${it}` : [])).join(", ");
@@ -207,11 +208,16 @@ function Consistency({ experiment }: { readonly experiment: Experiment }) {
   return (
     <Card title="Do the replicas match the leader?">
       <p>
-        <strong>{verdict}</strong> The check compares every key's value and version with A's. Each
-        write has its own fastest followers, so below quorum 5 any follower can be stale after a
-        reply: that is <i>replication lag</i>.
+        <strong>{verdict}</strong> The check compares every key's value and version with A's. A
+        follower that the reply did not wait for can be stale: that is <i>replication lag</i>.
       </p>
-      {hasVersions ? (
+      {isConstant ? (
+        <p>
+          With a constant delay, no write overtakes another, so the replicas end up equal even
+          without versions. Make the shortest and the longest delay differ to see why versions
+          matter.
+        </p>
+      ) : hasVersions ? (
         <p>
           All still get every write and keep the newest, so they are <i>eventually consistent</i>.
           Switch versions off above, and run it again to compare.

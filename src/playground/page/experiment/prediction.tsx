@@ -3,7 +3,7 @@ import { maxOf } from "#base/structures/arrays.ts";
 import { duration } from "#base/text/words.ts";
 import { Field } from "#server/console/parts/controls.tsx";
 import { Table } from "#server/console/parts/layout.tsx";
-import { type Experiment, ROUNDS, SLOW } from "../../course/experiment.ts";
+import { type Delays, type Experiment, ROUNDS, SLOW } from "../../course/experiment.ts";
 
 interface Props {
   readonly experiment: Experiment;
@@ -73,11 +73,28 @@ export function Explanation({ experiment: { results, delays, longestMs }, guesse
   return (
     <p class={isClose ? "note" : "note note-refused"}>
       <strong>{isClose ? `Well predicted. ${miss}` : miss}</strong>
-      {delays.slowMs > 0
-        ? `Up to quorum 4, the leader can reply without ${SLOW}, however slow it is. Quorum 5 ` +
-          "needs every follower, so every write pays for the slowest one."
-        : "Quorum k waits for the k-th fastest follower. Five random delays split their range " +
-          "into six parts that are equal on average, so each further confirmation costs one sixth."}
+      {reasonOf(delays)}
     </p>
+  );
+}
+
+/** Says why the curve has its shape. */
+function reasonOf({ minDelayMs, maxDelayMs, slowMs }: Delays): string {
+  if (slowMs > 0) {
+    return (
+      `Up to quorum 4, the leader can reply without ${SLOW}, however slow it is. Quorum 5 ` +
+      "needs every follower, so every write pays for the slowest one."
+    );
+  }
+  if (minDelayMs === maxDelayMs) {
+    return (
+      "The curve is flat because the delay is constant. The leader sends to all five followers " +
+      "at once, so they all confirm at the same moment. A larger quorum costs time only if the " +
+      "delays differ."
+    );
+  }
+  return (
+    "Quorum k waits for the k-th fastest follower. Five random delays split their range " +
+    "into six parts that are equal on average, so each further confirmation costs one sixth."
   );
 }

@@ -26,12 +26,13 @@ export function Editor(props: EditorProps) {
   const { draft, latest, onCancel, onTakeTheirs } = props;
   const { note, conflict, save } = useSave(props);
   const isBusy = note === SAVING;
-  const submit = () => save(conflict ? conflict.theirs : draft.original);
+  const replaced = conflict ? conflict.theirs : draft.original;
+  const submit = () => save(replaced);
   return (
     // With a conflict, Enter in a field must not overwrite the other value.
     <Form class="keys-editor" onSubmit={() => conflict || submit()}>
       <div class={conflict?.theirs ? "keys-sides keys-both" : "keys-sides"}>
-        <EditorFields {...props} label={conflict ? "Yours" : "Value"} />
+        <EditorFields {...props} replaced={replaced} label={conflict ? "Yours" : "Value"} />
         {conflict?.theirs && (
           <div class="keys-theirs">
             <p class="hint">Theirs, version {conflict.theirs.version}</p>
@@ -96,9 +97,12 @@ function useSave({ draft, onSaved }: EditorProps) {
   return { note, conflict: found?.key === draft.key ? found : undefined, save };
 }
 
-function conflictNote({ original }: Draft, theirs: Entry | null): Note {
+function conflictNote({ original, ttl }: Draft, theirs: Entry | null): Note {
   const what = original === null ? "This key already exists." : whatHappened(theirs);
-  return { tone: "refused", title: "Conflict.", sentence: `${what} Nothing was saved.` };
+  const losesTtl =
+    original?.expiresAt !== undefined && theirs?.expiresAt === undefined && ttl.trim() === "";
+  const warning = losesTtl ? " Its TTL is gone: enter one, or your value will never expire." : "";
+  return { tone: "refused", title: "Conflict.", sentence: `${what} Nothing was saved.${warning}` };
 }
 
 function news({ original }: Draft, latest: Entry | null | undefined): Note | undefined {
@@ -123,8 +127,14 @@ const CHECKED_MAX = 100_000;
 
 const VERBATIM = { autocomplete: "off", autocapitalize: "none", spellcheck: false } as const;
 
-/** The editor's inputs. `label` is the label of the value's text area. */
-function EditorFields({ draft, asksForKey, label, onChange }: EditorProps & { label: string }) {
+interface FieldsProps extends EditorProps {
+  /** The label of the value's text area. */
+  readonly label: string;
+  /** The entry that a save would replace, and whose TTL it would keep. */
+  readonly replaced: Entry | null;
+}
+
+function EditorFields({ draft, asksForKey, label, replaced, onChange }: FieldsProps) {
   const element = useRef<HTMLDivElement>(null);
   useLayoutEffect(() => {
     const first = element.current?.querySelector<HTMLInputElement>("input, textarea");
@@ -136,7 +146,7 @@ function EditorFields({ draft, asksForKey, label, onChange }: EditorProps & { la
     onInput: ({ currentTarget }: { currentTarget: { value: string } }) =>
       onChange({ ...draft, [name]: currentTarget.value }),
   });
-  const hasTtl = draft.original?.expiresAt !== undefined;
+  const hasTtl = replaced?.expiresAt !== undefined;
   return (
     <div class="keys-fields" ref={element}>
       {asksForKey && (
@@ -166,7 +176,7 @@ function EditorFields({ draft, asksForKey, label, onChange }: EditorProps & { la
         <Field label="TTL (optional)">
           <input
             type="text"
-            placeholder={hasTtl ? "unchanged" : "e.g. 30s or 12h"}
+            placeholder={hasTtl ? "unchanged" : "none (e.g. 30s or 3d)"}
             {...VERBATIM}
             {...bound("ttl")}
           />

@@ -1,7 +1,7 @@
 /** Reads one key, and writes it unless somebody else has changed it. */
 
 import { memberTexts } from "#base/encoding/json-text.ts";
-import { readMs } from "#base/text/duration.ts";
+import { formatDuration, readMs, readSpan } from "#base/text/duration.ts";
 import { count, duration } from "#base/text/words.ts";
 import type { ApiRequest, Ask, Reply } from "../net/requests.ts";
 import { pathOfKey } from "./paths.ts";
@@ -48,6 +48,15 @@ export function expiryOf(ttl: unknown): number | undefined {
   return ms === undefined ? undefined : performance.now() + ms;
 }
 
+/**
+ * Converts a typed TTL for the API, which knows neither days nor the page's spelling `5 h 30 min`.
+ * Invalid input stays as it is, so that the node's error quotes it.
+ */
+export function toApiTtl(typed: string): string {
+  const ms = readSpan(typed.replace(/(?<=\d) (?=[a-z])/gi, ""));
+  return ms === undefined ? typed : formatDuration(ms);
+}
+
 export interface Save {
   readonly key: string;
   readonly value: Plain;
@@ -64,7 +73,7 @@ export type Saved =
 
 export async function saveKey(ask: Ask, base: string, save: Save): Promise<Saved> {
   const current = () => readKey(ask, base, save.key, "level=linearizable");
-  let { ttl } = save;
+  let ttl = toApiTtl(save.ttl);
   if (ttl === "" && save.version !== null) {
     // Read the TTL now to keep it. A PUT replaces the TTL, and If-Match does not notice a renewal,
     // which keeps the version.

@@ -85,7 +85,7 @@ function Ttl({ entry: { value, expiresAt }, onSetTtl }: FactsProps) {
             ref={input}
             name="ttl"
             aria-label="New TTL"
-            placeholder="e.g. 30s or 12h"
+            placeholder="e.g. 30s or 3d"
             autocomplete="off"
             autocapitalize="none"
           />

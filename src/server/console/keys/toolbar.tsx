@@ -9,8 +9,8 @@ import { Button, Form, Select } from "../parts/controls.tsx";
 import { navigate, useOverview, useSession } from "../shell/contexts.ts";
 import type { RouteParameters } from "../shell/route.ts";
 import { readKey } from "./entry.ts";
-import { problemOfKey } from "./paths.ts";
-import { usePlace } from "./place.ts";
+import { prefixQuery, problemOfKey } from "./paths.ts";
+import { type Place, usePlace } from "./place.ts";
 
 const TYPING_MS = 150;
 const TYPES = KEY_TYPES.map(
@@ -46,10 +46,12 @@ export function Toolbar({ parameters }: { readonly parameters: RouteParameters }
   );
 }
 
-/** Only `*` makes a pattern, because many keys contain `?` or `[`. */
-function routeOfSearch(text: string): RouteParameters {
-  const match = text.includes("*") ? text : undefined;
-  return { match, prefix: match ? undefined : text || undefined };
+/** Many keys contain `?` or `[`, so these make a pattern only if no key starts with the text. */
+async function isPattern(text: string, { ask, reads }: Place): Promise<boolean> {
+  if (text.includes("*")) return true;
+  if (!/[?[]/.test(text)) return false;
+  const { body } = await ask({ path: `${reads}/kv?${prefixQuery(text)}&values=false&limit=1` });
+  return Array.isArray(body.items) && body.items.length === 0;
 }
 
 function Search({ text }: { readonly text: string | undefined }) {
@@ -67,11 +69,16 @@ function Search({ text }: { readonly text: string | undefined }) {
   }, [text, token, state]);
   useLayoutEffect(() => () => clearTimeout(state.timer), [state]);
 
-  function search(): string {
+  /** Returns the route of the search, or undefined if the user has typed on or left meanwhile. */
+  async function search(): Promise<RouteParameters | undefined> {
     clearTimeout(state.timer);
-    state.searched = input.current?.value ?? "";
-    navigate(state.place.hrefWith(routeOfSearch(state.searched)), { replace: true });
-    return state.searched;
+    const typed = input.current?.value ?? "";
+    const match = (await isPattern(typed, state.place)) ? typed : undefined;
+    if (input.current?.value !== typed) return undefined;
+    const route = { match, prefix: match ? undefined : typed || undefined };
+    state.searched = typed;
+    navigate(state.place.hrefWith(route), { replace: true });
+    return route;
   }
 
   function searchSoon(): void {
@@ -81,11 +88,12 @@ function Search({ text }: { readonly text: string | undefined }) {
 
   /** Enter also opens the key with exactly this name. */
   async function open(): Promise<void> {
-    const key = search();
-    if (problemOfKey(key) !== undefined) return;
+    const key = input.current?.value ?? "";
+    const route = await search();
+    if (route === undefined || problemOfKey(key) !== undefined) return;
     const { entry } = await readKey(place.ask, place.reads, key, "level=local");
     if (entry && input.current?.value === key) {
-      navigate(state.place.hrefWith({ ...routeOfSearch(key), key, new: undefined }));
+      navigate(state.place.hrefWith({ ...route, key, new: undefined }));
     }
   }
 

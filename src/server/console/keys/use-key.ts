@@ -3,7 +3,7 @@ import { useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/ho
 import { type ApiRequest, failureNote, type Note, type Reply } from "../net/requests.ts";
 import { useConfirm } from "../parts/confirm.tsx";
 import { useSession } from "../shell/contexts.ts";
-import { confirmedText, type Read, readKey } from "./entry.ts";
+import { confirmedText, type Read, readKey, toApiTtl } from "./entry.ts";
 import { labelOfKey, pathOfKey } from "./paths.ts";
 import { created, usePlace } from "./place.ts";
 import { Refresher } from "./refresher.ts";
@@ -48,7 +48,7 @@ export function useKey(key: string) {
   const setTtl = (ttl: string | null) =>
     send(ttl === null ? "TTL removed." : "TTL set.", {
       method: "PATCH",
-      body: JSON.stringify({ ttl }),
+      body: JSON.stringify({ ttl: ttl && toApiTtl(ttl) }),
       headers: { prefer: "return=minimal" },
     });
 

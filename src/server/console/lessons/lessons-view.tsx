@@ -1,5 +1,5 @@
 /** The lessons of the local lab: predict a result, then watch it happen on the real nodes. */
-import { useCallback, useEffect, useRef, useState } from "preact/hooks";
+import { useEffect, useRef } from "preact/hooks";
 import type { LessonView } from "../../contracts/lessons.ts";
 import { Button } from "../parts/controls.tsx";
 import { Card } from "../parts/layout.tsx";
@@ -11,18 +11,12 @@ import { usePlayback } from "./use-playback.ts";
 
 export function LessonsView({ parameters }: { readonly parameters: RouteParameters }) {
   const all = useLessons();
-  // Whether each prediction was correct. The result is known early, but shown only after the
-  // playback.
-  const [marks, setMarks] = useState<Readonly<Record<string, boolean>>>({});
-  const mark = useCallback(({ run, prediction }: Attempt) => {
-    if (prediction === undefined) return;
-    setMarks((old) => ({ ...old, [run.lesson]: prediction === run.answer }));
-  }, []);
+  const { attempts, marks } = all;
   if (all.known === undefined) return <Answer note={all.note} />;
-  const { lessons, refused } = all.known;
+  const { lessons, refused, run } = all.known;
   if (refused !== null) return <p class="card">{refused}</p>;
-  // Without a link to a lesson, show one that was already running.
-  const wanted = parameters.lesson ?? Object.keys(all.attempts)[0];
+  // Without a link to a lesson, show the last one that this page has seen running.
+  const wanted = parameters.lesson ?? (run && run.lesson in attempts ? run.lesson : undefined);
   const open = lessons.find(({ id }) => id === wanted) ?? lessons[0];
   return (
     <div class="lessons">
@@ -49,7 +43,7 @@ export function LessonsView({ parameters }: { readonly parameters: RouteParamete
           ))}
         </ol>
       </nav>
-      {open && <Lesson key={open.id} lesson={open} all={all} onAnswer={mark} />}
+      {open && <Lesson key={open.id} lesson={open} all={all} />}
     </div>
   );
 }
@@ -57,19 +51,18 @@ export function LessonsView({ parameters }: { readonly parameters: RouteParamete
 interface LessonProps {
   readonly lesson: LessonView;
   readonly all: Lessons;
-  /** Called when the answer is shown. */
-  readonly onAnswer: (attempt: Attempt) => void;
 }
 
-function Lesson({ lesson, all, onAnswer }: LessonProps) {
+function Lesson({ lesson, all }: LessonProps) {
   const { id, title, chapter, scene, question, choices } = lesson;
   const attempt = all.attempts[id];
   const run = attempt?.run;
   const playback = usePlayback(run?.steps ?? [], run !== undefined && run.state !== "running");
   const answer = playback.isAtEnd ? (run?.answer ?? null) : null;
+  // The result is known early, but marked only after the playback.
   useEffect(() => {
-    if (attempt !== undefined && answer !== null) onAnswer(attempt);
-  }, [attempt, answer, onAnswer]);
+    if (attempt !== undefined && answer !== null) all.mark(attempt);
+  }, [attempt, answer, all.mark]);
   const current = all.known?.run;
   const other = isUnderWay(current) && current?.lesson !== id ? current?.lesson : undefined;
   const predict = (choice: number) => {

@@ -16,16 +16,40 @@ interface State {
   readonly known: LessonsAnswer | undefined;
   /** The latest attempt at each lesson, by ID. */
   readonly attempts: Readonly<Record<string, Attempt | undefined>>;
+  /** Whether the prediction was correct, for each lesson whose answer has been shown. */
+  readonly marks: Readonly<Record<string, boolean>>;
   readonly note: Note | undefined;
 }
+
+/** The state outlives the view, so that a look at another view loses no lesson. */
+let kept: State = { known: undefined, attempts: {}, marks: {}, note: undefined };
 
 export type Lessons = ReturnType<typeof useLessons>;
 
 export function useLessons() {
-  const [state, setState] = useState<State>({ known: undefined, attempts: {}, note: undefined });
-  const take = useCallback((reply: Reply, prediction?: number) => {
-    setState((old) => withReply(old, reply, prediction));
+  const [state, setState] = useState(() => {
+    // Ask the server again, because nothing has followed its runs meanwhile.
+    kept = { ...kept, known: undefined, note: undefined };
+    return kept;
+  });
+  const update = useCallback((change: (old: State) => State) => {
+    kept = change(kept);
+    setState(kept);
   }, []);
+  const take = useCallback(
+    (reply: Reply, prediction?: number) => update((old) => withReply(old, reply, prediction)),
+    [update],
+  );
+  const mark = useCallback(
+    ({ run, prediction }: Attempt) => {
+      if (prediction === undefined) return;
+      update((old) => ({
+        ...old,
+        marks: { ...old.marks, [run.lesson]: prediction === run.answer },
+      }));
+    },
+    [update],
+  );
 
   // The server holds each request until the run changes. An idle page sends none.
   const changes = state.known?.changes;
@@ -49,6 +73,7 @@ export function useLessons() {
 
   return {
     ...state,
+    mark,
     async predict(lesson: string, choice: number) {
       const body = JSON.stringify({ lesson });
       const reply = await ask({ method: "POST", path: "/lab/lessons/run", body });
@@ -58,7 +83,7 @@ export function useLessons() {
     },
     stop: async () => take(await ask({ method: "POST", path: "/lab/lessons/stop" })),
     forget(lesson: string) {
-      setState((old) => ({ ...old, attempts: { ...old.attempts, [lesson]: undefined } }));
+      update((old) => ({ ...old, attempts: { ...old.attempts, [lesson]: undefined } }));
     },
   };
 }
@@ -69,13 +94,17 @@ function withReply(old: State, reply: Reply, prediction: number | undefined): St
   // Responses can arrive out of order.
   if (known.changes < (old.known?.changes ?? 0)) return old;
   const { run } = known;
-  const attempt = run === null ? undefined : old.attempts[run.lesson];
+  // The server keeps only its last run, so an unfinished attempt at another lesson would never end.
+  const attempts = Object.fromEntries(
+    Object.entries(old.attempts).filter(([id, one]) => id === run?.lesson || !isUnderWay(one?.run)),
+  );
+  const attempt = run === null ? undefined : attempts[run.lesson];
   // A run that ended before this page saw it stays hidden, because it would reveal the answer.
   if (run === null || (attempt === undefined && !isUnderWay(run))) {
-    return { ...old, known, note: undefined };
+    return { ...old, known, attempts, note: undefined };
   }
   const latest = { run, prediction: prediction ?? attempt?.prediction };
-  return { known, attempts: { ...old.attempts, [run.lesson]: latest }, note: undefined };
+  return { ...old, known, attempts: { ...attempts, [run.lesson]: latest }, note: undefined };
 }
 
 /** Whether the run is still changing the cluster. */

@@ -102,6 +102,7 @@ function adding(address: string, readOnly: boolean): AdminAction {
     call: { method: "POST", path: "/members", body: JSON.stringify({ address, readOnly }) },
     busy: `Adding ${address} …`,
     done: `Added ${address}.`,
+    unchanged: `${address} is already a member.`,
   };
 }
 

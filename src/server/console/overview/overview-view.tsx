@@ -1,4 +1,5 @@
 /** The Overview: what needs attention, the nodes, their traffic, and the members or partitions. */
+import { exactKey } from "#base/encoding/binary-keys.ts";
 import type { Note } from "#core/contracts/api/overview.ts";
 import { usePoll } from "../net/use-poll.ts";
 import { Card } from "../parts/layout.tsx";
@@ -60,18 +61,22 @@ function Warnings({ warnings }: { readonly warnings: readonly Note[] }) {
 const SHOWN = 8;
 const INTERVAL_MS = 5_000;
 
+interface Listing {
+  readonly items: readonly { readonly key: string; readonly keyBase64?: string }[];
+}
+
 /** The first few keys, as a way into the Keys view. */
 function FirstKeysCard() {
   const path = `${useSession().reads}/kv?limit=${SHOWN}&values=false`;
-  const { data, failure } = usePoll<{ items: readonly { key: string }[] }>(path, INTERVAL_MS);
+  const { data, failure } = usePoll<Listing>(path, INTERVAL_MS);
   return (
     <Card title="First keys" actions={<a href={hrefOf("keys")}>Browse all</a>}>
       {!data && failure && <p class="quiet">{failure.sentence}</p>}
       {data?.items.length === 0 && <p class="quiet">There are no keys yet.</p>}
       <ul class="line first-keys">
-        {data?.items.map(({ key }) => (
-          <li key={key}>
-            <a href={hrefOf("keys", { key })}>{key}</a>
+        {data?.items.map(({ key, keyBase64 }) => (
+          <li key={keyBase64 ?? key}>
+            <a href={hrefOf("keys", { key: exactKey(key, keyBase64) })}>{key}</a>
           </li>
         ))}
       </ul>

@@ -17,6 +17,8 @@ export interface AdminAction {
   /** What to show while the request runs, and when it has succeeded. */
   readonly busy: string;
   readonly done: string;
+  /** What to show instead of `done` if the response says that nothing has changed. */
+  readonly unchanged?: string;
 }
 
 /** `run` resolves to undefined if the user cancels. */
@@ -24,11 +26,13 @@ export function useAdmin() {
   const confirm = useConfirm();
   const { refresh } = useOverview();
   const [note, setNote] = useState<Note>();
-  async function run({ question, call, busy, done }: AdminAction): Promise<Reply | undefined> {
+  async function run(action: AdminAction): Promise<Reply | undefined> {
+    const { question, call, busy, done, unchanged = done } = action;
     if (question !== undefined && !(await confirm(question))) return undefined;
     setNote({ tone: "busy", title: busy, sentence: "" });
     const reply = await ask({ ...call, signal: AbortSignal.timeout(TIMEOUT_MS) });
-    setNote(reply.ok ? { tone: "ok", title: done, sentence: "" } : failureNote(reply));
+    const title = reply.body.changed === false ? unchanged : done;
+    setNote(reply.ok ? { tone: "ok", title, sentence: "" } : failureNote(reply));
     await refresh();
     return reply;
   }

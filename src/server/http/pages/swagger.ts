@@ -7,6 +7,7 @@ import { resolve } from "node:path";
 import viewerFile from "rapidoc" with { type: "file" };
 import { REVALIDATE } from "../response/answers.ts";
 import { type Route, rawRoute } from "../route.ts";
+import { CORRECTIONS } from "./swagger-corrections.ts";
 import type { DocsOptions } from "./swagger-document.ts";
 import { type PagePart, part, SCRIPT_TYPE } from "./ui.ts";
 
@@ -50,18 +51,10 @@ const CONTENT_SECURITY_POLICY = [
   "form-action 'none'",
 ].join("; ");
 
-/** The response appears at the end of the form, which may be far below the button. */
-const SCROLL_TO_RESPONSE = `
-addEventListener("after-try", (event) => {
-  const [form] = event.composedPath();
-  requestAnimationFrame(() => form.scrollIntoView({ block: "end" }));
-});
-`;
-
 /** In a bundle, the path is relative to the bundle. */
 const VIEWER: PagePart = {
   text: async () =>
-    (await Bun.file(resolve(import.meta.dir, String(viewerFile))).text()) + SCROLL_TO_RESPONSE,
+    (await Bun.file(resolve(import.meta.dir, String(viewerFile))).text()) + CORRECTIONS,
   type: SCRIPT_TYPE,
 };
 

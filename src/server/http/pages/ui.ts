@@ -108,14 +108,6 @@ export async function part(request: Request, { text: read, type }: PagePart): Pr
   return new Response(text, { headers: { ...headers, "content-type": type } });
 }
 
-/** Whether the header lists `wanted` with a nonzero weight (RFC 9110). Wildcards do not count. */
-export function accepts(header: string | null, wanted: string): boolean {
-  return (header ?? "").split(",").some((range) => {
-    const [type = "", ...parameters] = range.split(";").map((each) => each.trim().toLowerCase());
-    return type === wanted && !parameters.some((each) => /^q=0(\.0*)?$/.test(each));
-  });
-}
-
 const DOCUMENT = `<!doctype html>
 <html lang="en">
   <head>

@@ -79,10 +79,13 @@ export class LocalLab {
     await this.#sendRules(ends);
   }
 
-  /** Restores all links and starts or resumes all nodes. */
-  async heal(): Promise<void> {
+  /** Restores all links and starts or resumes these nodes. */
+  async heal(nodes = this.nodes): Promise<void> {
     this.#faults.clear();
-    const stopped = this.nodes.filter(({ state }) => state !== "running");
+    const names = nodes.map(({ name }) => name);
+    const stopped = this.nodes.filter(
+      ({ name, state }) => names.includes(name) && state !== "running",
+    );
     await Promise.all([
       this.#sendRules(this.#running.nodes),
       ...stopped.map(({ name, state }) => this.act(name, state === "frozen" ? "thaw" : "start")),

@@ -7,6 +7,7 @@ import type { SeenWrite } from "#core/contracts/api/write-trace.ts";
 import type { LessonScene, SceneNode, SceneState } from "#server/contracts/lessons.ts";
 import { keyPath } from "../../cli/nodes/node-client.ts";
 import type { LabNode, LocalLab } from "../faults/local-lab.ts";
+import type { ClusterBefore } from "./cluster-before.ts";
 import { changeMessages, clientMessages, leaderOf, tracedMessages } from "./messages.ts";
 import { askNode, statusOf, type TimedReply } from "./requests.ts";
 
@@ -38,11 +39,14 @@ export class Observer {
   readonly #failedWrites = new Set<string | null>();
   readonly #lab: LocalLab;
   readonly #key: string;
+  /** The names of the nodes that take part. */
+  readonly #members: readonly string[];
   readonly #signal: AbortSignal;
 
-  constructor(lab: LocalLab, key: string, signal: AbortSignal) {
+  constructor(lab: LocalLab, { leader, followers, key }: ClusterBefore, signal: AbortSignal) {
     this.#lab = lab;
     this.#key = key;
+    this.#members = [leader, ...followers].map(({ name }) => name);
     this.#signal = signal;
   }
 
@@ -147,7 +151,8 @@ export class Observer {
   }
 
   async #look(): Promise<SceneState> {
-    const nodes = await Promise.all(this.#lab.nodes.map((node) => this.#lookAt(node)));
+    const members = this.#lab.nodes.filter(({ name }) => this.#members.includes(name));
+    const nodes = await Promise.all(members.map((node) => this.#lookAt(node)));
     return { nodes, links: this.#lab.links };
   }
 

@@ -72,7 +72,7 @@ export class LessonRunner {
       const report = (step: LessonStep): void => {
         this.#change({ steps: [...(this.run?.steps ?? []), step] });
       };
-      const stage = new Stage({ lab: this.#lab, before, lesson: lesson.id, signal, report });
+      const stage = new Stage({ lab: this.#lab, before, signal, report });
       const finding = await lesson.play(stage);
       if (finding.answer !== lesson.correctChoice) throw surprise(lesson, finding.answer);
       this.#change(finding);

@@ -10,7 +10,7 @@ import { keyPath } from "../../cli/nodes/node-client.ts";
 import type { NodeRequest } from "../../client/exchange.ts";
 import { type LabNode, type LocalLab, NO_FAULT, type NodeAction } from "../faults/local-lab.ts";
 import { readCaption, readOutcome, writeCaption, writeOutcome } from "./captions.ts";
-import { type ClusterBefore, LESSON_KEYS } from "./cluster-before.ts";
+import type { ClusterBefore } from "./cluster-before.ts";
 import { type Observation, type ObservedAnswer, Observer } from "./observer.ts";
 import { askNode, isHealthy, LessonError, statusOf, type TimedReply, until } from "./requests.ts";
 
@@ -25,8 +25,6 @@ const CUT: LinkFaultRule = { cut: true, delayMs: 0 };
 export interface StageParts {
   readonly lab: LocalLab;
   readonly before: ClusterBefore;
-  /** The lesson's ID, which is also the name of its key. */
-  readonly lesson: string;
   /** Aborted when the lesson must stop. */
   readonly signal: AbortSignal;
   readonly report: (step: LessonStep) => void;
@@ -59,9 +57,8 @@ export class Stage {
     this.leader = parts.before.leader;
     this.followers = parts.before.followers;
     this.slowest = this.followers.at(-1) ?? this.leader;
-    const key = LESSON_KEYS + parts.lesson;
-    this.#path = keyPath(key);
-    this.#observer = new Observer(parts.lab, key, parts.signal);
+    this.#path = keyPath(parts.before.key);
+    this.#observer = new Observer(parts.lab, parts.before, parts.signal);
   }
 
   report(step: Omit<LessonStep, "tone" | "anomaly"> & Partial<LessonStep>): void {

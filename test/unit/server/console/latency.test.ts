@@ -117,5 +117,11 @@ test.each([
   const samples = means.flatMap((ms, index) =>
     [-2, -1, 1, 2].map((noiseMs) => sample(index + 1, ms + noiseMs)),
   );
-  expect(verdictOn(samples)?.title).toBe(title);
+  expect(verdictOn(samples, 0)?.title).toBe(title);
+});
+
+test("a noisy sweep advises a delay of 10–100 ms only if the present range is narrower", () => {
+  const samples = [sample(1, 10), sample(1, 90), sample(2, 20), sample(2, 95)];
+  expect(verdictOn(samples, 9)?.sentence).toContain("10–100 ms");
+  expect(verdictOn(samples, 90)?.sentence).not.toContain("10–100 ms");
 });

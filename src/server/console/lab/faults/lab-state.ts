@@ -95,12 +95,20 @@ export function boxOf(node: NodeView, state: LabState) {
     if (controllerState !== "heard") return box("lost the controller", "warn");
     return box(copy ?? `leads ${count(primaries, "partition")}`);
   }
-  if (status.removed) return box("removed", "warn");
+  if (status.removed || isOutsider(node, state)) return box("removed", "warn");
   const missing = (leader?.status?.watermark ?? 0) - watermark;
   if (role === "leader" && node !== leader) return box("old leader", "warn");
   const caption = roleBeside(name, role);
   // Omit the lag if the Promote button needs the space.
   return box(missing > 0 && !canPromote(node, state) ? `${caption}, ${missing} behind` : caption);
+}
+
+/** A node without a disk forgets its removal when it restarts, so ask the leader. */
+function isOutsider(node: NodeView, { leader }: LabState): boolean {
+  if (node === leader || !leader?.status?.ready) return false;
+  // All nodes of the lab are on one machine, whose name may be spelled in several ways.
+  const { port } = new URL(node.url);
+  return !leader.status.followers.some(({ address }) => address.endsWith(`:${port}`));
 }
 
 /** One line for each pair of nodes that has a fault or replicates the watched key. */

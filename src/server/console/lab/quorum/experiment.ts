@@ -45,11 +45,12 @@ export class Experiment {
       this.#clock = clock;
       if (between === undefined) return;
       const { writes, meanMs: ms } = between;
-      this.samples = addSample(this.samples, { ...conditions, ms, writes });
-      // The quorums of a sweep take turns, but the chart and the table show one run for each.
-      if (this.running === "sweep") {
-        this.samples = this.samples.toSorted((one, other) => one.required - other.required);
-      }
+      const sample = { ...conditions, ms, writes };
+      // The quorums of a sweep take turns, but the chart and the table show a whole run for each.
+      this.samples =
+        this.running === "sweep"
+          ? [...this.samples, sample].toSorted((one, other) => one.required - other.required)
+          : addSample(this.samples, sample);
       this.onChange();
     });
     return this.#reading;
@@ -91,7 +92,8 @@ export class Experiment {
         if (round === WARM_UP) await this.#write(WRITES_PER_TURN);
         else await this.#measure(config, WRITES_PER_TURN);
       }
-      this.report = this.#goesOn ? verdictOn(this.samples) : undefined;
+      const rangeMs = toMs(before.maxDelay) - toMs(before.minDelay);
+      this.report = this.#goesOn ? verdictOn(this.samples, rangeMs) : undefined;
       // If this page had a temporary change before the run through all quorums, keep renewing it.
       const back =
         before.revert && isOwn ? set(before.writeQuorum) : this.#settings.handBack(before);

@@ -101,7 +101,7 @@ function Runs({ samples }: { readonly samples: readonly Sample[] }) {
   return (
     <Table label="Latency by run" headings={headings} class="lab-runs">
       {toRuns(samples)
-        .slice(-RUNS_LISTED)
+        .slice(-Math.max(RUNS_LISTED, experiment.followers))
         .map(({ from, required, network, theoryMs, ms, writes, totalMs }) => (
           <tr key={from}>
             <th scope="row">{required}</th>

@@ -30,8 +30,9 @@ interface Run extends Pick<Sample, "required" | "network" | "theoryMs"> {
 
 export const SAMPLES_MAX = 240;
 
+/** Drops at most one sample, so that the chart keeps the length of a long sweep. */
 export function addSample(samples: readonly Sample[], sample: Sample): readonly Sample[] {
-  return [...samples, sample].slice(-SAMPLES_MAX);
+  return [...samples, sample].slice(-Math.max(SAMPLES_MAX, samples.length));
 }
 
 export function toRuns(samples: readonly Sample[]): Run[] {
@@ -73,7 +74,7 @@ const OUTLIER_FACTOR = 1.25;
 export function latencyChart(samples: readonly Sample[], width: number) {
   const runs = toRuns(samples);
   const topMs = topMsOf(samples.map(({ ms }) => ms));
-  const room = Math.min(SAMPLES_MAX, Math.max(ROOM_MIN, samples.length));
+  const room = Math.max(ROOM_MIN, samples.length);
   const x = (index: number) => tenth(LEFT + (index / room) * (width - LEFT - RIGHT));
   const y = (ms: number) =>
     tenth(HEIGHT - BOTTOM - Math.min(1, ms / topMs) * (HEIGHT - TOP - BOTTOM));

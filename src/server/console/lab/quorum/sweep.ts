@@ -36,7 +36,14 @@ export function progressNote(round: number): Note {
 /** A rise within this many standard errors may be chance, at a confidence of about 95%. */
 const STANDARD_ERRORS = 2;
 
-const WIDER_DELAYS = "Choose a wider range of delays, such as 10–100 ms, and try again.";
+/** The range of the widest delay that the page offers, 10–100 ms. */
+const WIDE_RANGE_MS = 90;
+
+function adviceFor(rangeMs: number): string {
+  return rangeMs < WIDE_RANGE_MS
+    ? "Choose a wider range of delays, such as 10–100 ms, and try again."
+    : "The delays are random, so compare the means with the Theory column, or try again.";
+}
 
 interface Estimate {
   readonly meanMs: number;
@@ -44,8 +51,11 @@ interface Estimate {
   readonly errorMs: number;
 }
 
-/** Says whether the higher quorums were clearly slower. Takes them in rising order. */
-export function verdictOn(samples: readonly Sample[]): Note | undefined {
+/**
+ * Says whether the higher quorums were clearly slower. Takes them in rising order. `rangeMs` is the
+ * difference between the longest and the shortest simulated delay.
+ */
+export function verdictOn(samples: readonly Sample[], rangeMs: number): Note | undefined {
   const [lowest, ...others] = toRuns(samples).map(({ ms }) => estimateMean(ms));
   const highest = others.at(-1);
   if (lowest === undefined || highest === undefined) return undefined;
@@ -56,10 +66,10 @@ export function verdictOn(samples: readonly Sample[]): Note | undefined {
   if (isClearlySlower(highest, lowest)) {
     const sentence =
       "The highest quorum was slower than the lowest, but noise hides some of the steps between " +
-      `them. ${WIDER_DELAYS}`;
+      `them. ${adviceFor(rangeMs)}`;
     return { tone: "ok", title: "Latency rises overall.", sentence };
   }
-  const sentence = `Noise hides the difference between the quorums. ${WIDER_DELAYS}`;
+  const sentence = `Noise hides the difference between the quorums. ${adviceFor(rangeMs)}`;
   return { tone: "uncertain", title: "Inconclusive.", sentence };
 }
 
