@@ -54,6 +54,7 @@ export const WORKLOADS = {
   "pipelined-rpush": { prefix: "bulk", command: "RPUSH", keys: 20, pipeline: 128, connections: 10 },
   "consumer-group": { command: "consumer group" },
   "hset-fields": { prefix: "user", command: "HSET small" },
+  setbit: { prefix: "bits", command: "SETBIT", keys: 4 },
   hincrby: { prefix: "user", command: "HINCRBY" },
   hget: { prefix: "user", command: "HGET small", readShare: 1 },
   "job-script": { prefix: "queue", command: "job script", keys: 20 },

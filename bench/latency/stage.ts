@@ -98,7 +98,7 @@ export class Stage implements Disposable {
   }
 
   /** Runs a `kvnode` command against the leader. */
-  kvnode(line: string): Promise<void> {
+  kvnode(line: string): Promise<unknown> {
     const signal = AbortSignal.any([this.#options.signal, AbortSignal.timeout(TASK_MS_MAX)]);
     return runCommand(`${line} --node ${this.group?.leader}`, { ...this.#options, signal });
   }

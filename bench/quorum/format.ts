@@ -1,6 +1,7 @@
 /** Number and list formats shared by the tables, plots and explanations. */
+import { sum } from "simple-statistics";
 import { count, describeDelay, plural } from "../runner/words.ts";
-import type { QuorumRow, Run, Setting } from "./results.ts";
+import type { QuorumRow, Results, Run, Setting } from "./results.ts";
 
 export const LIST = new Intl.ListFormat("en-GB");
 
@@ -48,9 +49,25 @@ export function describeLoad(setting: Setting, rows: readonly QuorumRow[]): stri
     rows.flatMap((row) => row.writes),
     "write",
   );
+  const keys = countRange(
+    rows.flatMap((row) => row.keys),
+    "key",
+  );
+  return `${runs} of ${writes} per quorum, ${keys}, ${plural(setting.clients, "client")}`;
+}
+
+/** How many writes were measured, and whether the time limit made the main runs shorter. */
+export function describeWrites({ setting, runs }: Results): string {
+  const sent = (run: Run) => run.success + run.failures;
+  const measured = sum(runs.map(sent));
+  const total = `Measured ${plural(measured, "write")} in ${plural(runs.length, "run")}.`;
+  const main = runs.filter(({ series }) => series === "quorum").map(sent);
+  const shortened = main.filter((writes) => writes < setting.writes);
+  if (shortened.length === 0 || setting.seconds === Infinity) return total;
   return (
-    `${runs} of ${writes} per quorum, ` +
-    `${plural(setting.keys, "key")}, ${plural(setting.clients, "client")}`
+    `${total} The time limit of ${setting.seconds} s ended ${count(shortened.length)} of ` +
+    `${plural(main.length, "main run")} after ${countRange(shortened, "write")} instead of ` +
+    `${count(setting.writes)}. For complete runs, use --writes ${setting.writes} without --seconds.`
   );
 }
 

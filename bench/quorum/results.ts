@@ -28,6 +28,8 @@ export interface Run {
   /** Starts at 1. */
   readonly repeat: number;
   readonly clients: number;
+  /** The distinct keys that were written. A short run reaches only some of `Setting.keys`. */
+  readonly keys: number;
   /** Latencies of the acknowledged writes, in the order they were sent. */
   readonly latenciesMs: Float64Array;
   readonly statistics: LatencyStatistics;
@@ -83,6 +85,8 @@ export interface QuorumRow {
   readonly repeats: number;
   /** The writes that each run sent. */
   readonly writes: readonly number[];
+  /** The distinct keys that each run wrote. */
+  readonly keys: readonly number[];
   /** The mean latency of each run in which a write was acknowledged. */
   readonly meansMs: readonly number[];
   /** The mean of the runs' means, and their standard deviation (0 for a single run). */
@@ -126,6 +130,7 @@ export function quorumRows(results: Results, series: Series): QuorumRow[] {
       quorum,
       repeats: own.length,
       writes: own.map((run) => run.success + run.failures),
+      keys: own.map((run) => run.keys),
       meansMs: means,
       meanMs: meanOf(means),
       meanSpreadMs: spreadOf(means),

@@ -3,7 +3,7 @@ import { factLines, markdownTable } from "../runner/tables.ts";
 import { count, describeDelay, plural } from "../runner/words.ts";
 import { explainConsistency } from "./explain-consistency.ts";
 import { explainLatency, explainQueueing } from "./explain-latency.ts";
-import { countRange, describeCluster, describeLoad } from "./format.ts";
+import { countRange, describeCluster, describeLoad, describeWrites } from "./format.ts";
 import { longDelayResults, quorumRows, type Results, type Series } from "./results.ts";
 import {
   consistencyTable,
@@ -41,6 +41,7 @@ export function summaryMarkdown(results: Results, plots: readonly string[]): str
   const blocks = [
     "# Write quorum benchmark",
     results.consistency === undefined ? "**Ended early: these results are incomplete.**" : "",
+    describeWrites(results),
     section("Mean write latency by write quorum", [
       image("latency", "Mean write latency by write quorum, measured and in theory"),
       delayOf(results) + explainLatency(results),

@@ -5,7 +5,7 @@ import { describeDelay, plural, wrap } from "../runner/words.ts";
 import { hasMismatch } from "./consistency.ts";
 import { explainConsistency } from "./explain-consistency.ts";
 import { explainLatency, explainQueueing } from "./explain-latency.ts";
-import { describeCluster, describeLoad, milliseconds } from "./format.ts";
+import { describeCluster, describeLoad, describeWrites, milliseconds } from "./format.ts";
 import { longDelayResults, type QuorumRow, quorumRows, type Results } from "./results.ts";
 import {
   consistencyTable,
@@ -38,6 +38,7 @@ export function terminalReport(results: Results): string {
     hasMismatch(results) ? [...render(differenceTable(results)), ...differenceLines(results)] : [],
     wrap(explainConsistency(results), COLUMNS),
     titled("Latency in ms, and throughput", render(narrowLatencyTable(results))),
+    wrap(describeWrites(results), COLUMNS),
   ];
   return blocks
     .filter((lines) => lines.length > 0)

@@ -21,11 +21,16 @@ export interface RunOptions {
   readonly onProgress: (settled: number) => void;
 }
 
+interface WriteRecord extends LoadRecord {
+  readonly distinctKeys: number;
+}
+
 /** Sends the writes of one step, each to a random key. */
-export async function runWrites(step: WriteStep, options: RunOptions): Promise<LoadRecord> {
+export async function runWrites(step: WriteStep, options: RunOptions): Promise<WriteRecord> {
   const { leader, keys, random, ...watch } = options;
   const { host } = new URL(leader);
-  return runClosedLoop({
+  const paths = new Set<string>();
+  const record = await runClosedLoop({
     ...toTarget(leader),
     ...watch,
     clients: step.clients,
@@ -35,15 +40,17 @@ export async function runWrites(step: WriteStep, options: RunOptions): Promise<L
     keepBodies: true,
     request(index) {
       const path = `/kv/key-${randomBelow(random, keys)}`;
+      paths.add(path);
       return toRequest({ method: "PUT", path, host, json: `{"value":"value-${index}"}` });
     },
   });
+  return { ...record, distinctKeys: paths.size };
 }
 
 /** Combines the responses of a run with the consistency checks that followed it. */
 export function toRun(
   step: WriteStep,
-  record: LoadRecord,
+  record: WriteRecord,
   checks: Pick<Run, "series" | "lag" | "equal">,
 ): Run {
   const latenciesMs = latenciesWithStatus(record, 200);
@@ -52,6 +59,7 @@ export function toRun(
     quorum: step.quorum,
     repeat: step.repeat,
     clients: step.clients,
+    keys: record.distinctKeys,
     latenciesMs,
     statistics: summarize(latenciesMs),
     throughputPerSecond: record.durationMs > 0 ? (success * 1000) / record.durationMs : 0,

@@ -4,7 +4,7 @@ import { expect, test } from "bun:test";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 import { explainLatency, explainQueueing } from "../../bench/quorum/explain-latency.ts";
 import { estimateChange, sideOf } from "../../bench/quorum/noise.ts";
-import type { Run } from "../../bench/quorum/results.ts";
+import type { Results, Run } from "../../bench/quorum/results.ts";
 import { summaryMarkdown } from "../../bench/quorum/summary.ts";
 import { terminalReport } from "../../bench/quorum/terminal.ts";
 import { at, results, run } from "../support/data/quorum-results.ts";
@@ -46,6 +46,19 @@ test.each([
   ["an unreadable node", results([at(1, 1, { lag: undefined })])],
 ])("the reports of %s contain only real numbers", (_, given) => {
   expect(terminalReport(given) + summaryMarkdown(given, [])).not.toMatch(/NaN|undefined|Infinity/);
+});
+
+test("the reports count the writes, and say if the time limit shortened the runs", () => {
+  const runs = [run({ quorum: 1 }), run({ quorum: 5, ...TIMED_OUT })];
+  const reportsOf = (given: Results) =>
+    [terminalReport(given), summaryMarkdown(given, [])].map((text) => text.replaceAll("\n", " "));
+  for (const report of reportsOf(results(runs, { writes: 10_000, seconds: 10 }))) {
+    expect(report).toContain("Measured 11 writes in 2 runs.");
+    expect(report).toContain("after 4–7 writes instead of 10,000");
+    expect(report).toContain("--writes 10000");
+    expect(report).toContain("4 keys, 15 clients");
+  }
+  for (const report of reportsOf(results(runs))) expect(report).not.toContain("time limit");
 });
 
 test("the reports name the keys in which a follower differs", () => {

@@ -27,6 +27,7 @@ interface Shape {
 type Commands = (key: string, items: readonly Item[], size: number) => string[][];
 
 const RANGE_LENGTH = 10;
+const BITMAP_BITS = 8_000_000;
 
 /** With `data` and `timestamp`, a job has ten fields. */
 const JOB_FIELDS = Object.entries({
@@ -101,6 +102,7 @@ const WRITES = {
   "HSET job": perKey((key, { value, unique }) => [
     ["HSET", key, "data", value, "timestamp", unique, ...JOB_FIELDS],
   ]),
+  SETBIT: perKey((key) => [["SETBIT", key, `${Math.floor(Math.random() * BITMAP_BITS)}`, "1"]]),
   HINCRBY: perKey((key) => [["HINCRBY", key, "visits", "1"]]),
   MULTI: perKey((key) => [["MULTI"], ["INCR", key], ["EXPIRE", key, "3600"], ["EXEC"]]),
   "SET + PUBLISH": perKey((key, { value }) => [

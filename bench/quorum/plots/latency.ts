@@ -23,9 +23,11 @@ export function latencyPlot(results: Results): Plot | undefined {
   const panels = shown.map((each, index) => panelOf(each, index, width / shown.length));
   const [first] = panels;
   if (first === undefined) return undefined;
+  const isRepeated = measuredRows(results, "quorum").some((row) => row.meansMs.length > 1);
+  const errorBars = isRepeated ? " Error bars: 95% confidence intervals over the runs." : "";
   const subtext =
     `1 leader, ${plural(results.setting.followers, "follower")}. Theory: the simulated delay ` +
-    "alone, with no processing time. Error bars: 95% confidence intervals over the runs.";
+    `alone, with no processing time.${errorBars}`;
   return {
     name: "latency",
     width,

@@ -25,6 +25,7 @@ export function run(fields: Partial<Run> & { latencies?: number[] }): Run {
     quorum: 1,
     repeat: 1,
     clients: 15,
+    keys: latenciesMs.length,
     latenciesMs,
     statistics: summarize(latenciesMs),
     throughputPerSecond: 1000,
