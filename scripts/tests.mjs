@@ -8,8 +8,14 @@ import { BUN } from "./install.mjs";
 import { writeTimings } from "./start-order.mjs";
 import { runInForeground, stepLine } from "./steps.mjs";
 
-/** Tests spend time waiting, so workers outnumber cores. Those of real processes wait longest. */
-const EXTRA_WORKERS = { quick: 1, slow: 2 };
+/**
+ * Tests spend time waiting, so workers outnumber cores. Those of real processes wait longest, but
+ * an upgrade of a cluster at its full size keeps two cores busy.
+ *
+ * @type {Record<string, number>}
+ */
+const EXTRA_WORKERS = { quick: 1, upgrade: 1 };
+const EXTRA_WORKERS_BY_DEFAULT = 2;
 const WORKERS_MAX = 8;
 const REPORTS = join("dist", "reports");
 const SLOWEST_SHOWN = 10;
@@ -68,7 +74,7 @@ export function chooseSeed() {
 
 /** @param {Run} run */
 export function runInParallel(run) {
-  const extra = EXTRA_WORKERS[run.name === "quick" ? "quick" : "slow"];
+  const extra = EXTRA_WORKERS[run.name] ?? EXTRA_WORKERS_BY_DEFAULT;
   const workers =
     process.env.TEST_WORKERS ?? String(Math.min(WORKERS_MAX, availableParallelism() + extra));
   // Isolation would load and compile the sources again for each of several hundred files.

@@ -32,7 +32,8 @@ export const LISTED = {
     // Unlike the rest of its folder, these need only Helm, which they start for each case.
     "deploy/chart.test.ts",
     "deploy/chart-platforms.test.ts",
-    // This needs only Helm, promtool and one node.
+    // These need only Helm, promtool and one node.
+    "deploy/archive-writers.test.ts",
     "deploy/chart-backups.test.ts",
     // These wait for real timeouts.
     "client/failover.test.ts",
@@ -133,6 +134,8 @@ export const LISTED = {
 
 /** Files of the other tiers that `npm run test:long` runs too, with more tests or more cases. */
 export const EXTENDED = [
+  "test/browser/swagger.test.ts",
+  "test/deploy/archive-writers.test.ts",
   "test/grade/bad-replies.test.ts",
   "test/grade/command.test.ts",
   "test/grade/submissions.test.ts",
@@ -143,6 +146,9 @@ export const EXTENDED = [
   "test/playground/session.test.ts",
   "test/playground/stage.test.ts",
   "test/playground/stories.test.ts",
+  "test/process/archive/follow.test.ts",
+  "test/process/archive/seeded.test.ts",
+  "test/process/file-checkpoints.test.ts",
   "test/process/follow/faults.test.ts",
   "test/process/follow/follow.test.ts",
   "test/process/follow/load.test.ts",
@@ -206,6 +212,7 @@ export const EXTENDED = [
   "test/unit/core/storage/cheap-check.test.ts",
   "test/unit/core/storage/copies.test.ts",
   "test/unit/core/storage/deferred-syncs.test.ts",
+  "test/unit/core/storage/file-checkpoints.test.ts",
   "test/unit/core/storage/image.test.ts",
   "test/unit/core/storage/migration-faults.test.ts",
   "test/unit/core/storage/power-cut.test.ts",
