@@ -84,7 +84,7 @@ export function serveGroupNode(
           node.group.leader?.storeClockStep();
           const isSettled = () => node.group.leader === undefined || !node.group.replica.isDirty;
           await poll(clock, isSettled, { timeoutMs: OWN_WRITES_MS });
-          node.journal.endTurnNow();
+          node.journal.storeLastTurn();
           node.stop();
           forward.close();
         },

@@ -61,7 +61,7 @@ export function serveWorker(
         end: async () => {
           await worker.leave(LEAVE_MS);
           await worker.drain(DRAIN_MS);
-          worker.node.journal.endTurnNow();
+          worker.node.journal.storeLastTurn();
           controller.stop();
           worker.stop();
         },

@@ -117,10 +117,13 @@ export class Journal {
   }
 
   /**
-   * Ends the turn without waiting for the event loop. A stop can come between a step of background
+   * Stores this turn's changes just before `stop`. A stop can come between a step of background
    * work and the end of its turn. Memory would then be ahead of the disk, and get no restart image.
    */
-  endTurnNow(): void {
+  storeLastTurn(): void {
+    // A participant that is notified may change memory again. For example, a node that has stored
+    // its own vote starts to lead.
+    this.holdsReplies = () => true;
     if (this.#scheduled.length > 0) this.#endTurn();
   }
 

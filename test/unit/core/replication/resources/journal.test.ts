@@ -1,5 +1,5 @@
 /** How long a turn lasts while it collects client writes. */
-import { beforeEach, describe, expect, test } from "bun:test";
+import { beforeEach, describe, expect, mock, test } from "bun:test";
 import { silentLogger } from "#base/logging/log.ts";
 import { Journal, type Participant } from "#core/replication/resources/journal.ts";
 import { createMemoryStorage } from "#core/storage/memory.ts";
@@ -61,12 +61,14 @@ describe("a turn that collects client writes", () => {
     expect(ends).toEqual([]);
   });
 
-  test("ends at once, and only once, if a stop asks for that", async () => {
-    journal.gather(participant);
-    journal.endTurnNow();
+  test("is stored at once at a stop, and notifies nobody", async () => {
+    const persisted = mock();
+    journal.gather({ ...participant, persisted });
+    journal.storeLastTurn();
     journal.stop();
     await passes(4, 0);
     expect(ends).toEqual([0]);
+    expect(persisted).not.toHaveBeenCalled();
   });
 });
 
