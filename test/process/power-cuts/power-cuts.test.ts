@@ -2,7 +2,8 @@
  * Cuts the power under real file systems. ROUNDS sets the length of each test, and TEST_SEED its
  * plan. See docs/develop/tests.md for what a cut models.
  */
-import { describe, expect, test } from "bun:test";
+import { describe, test } from "bun:test";
+import { expectRejection } from "../../support/checks/rejection.ts";
 import { has } from "../../support/runner/needs.ts";
 import { SEED } from "../../support/runner/seed.ts";
 import { temporaryDirectories } from "../../support/runner/temporary-directory.ts";
@@ -45,7 +46,8 @@ describe("a power cut leaves a prefix with all promised transactions", () => {
 
 describe.if(hasModel && hasDrives("ext4"))("the control fails", () => {
   const expectLoss = (scenario: Omit<Scenario, "fileSystem">) =>
-    expect(run("control", { ...scenario, fileSystem: "ext4" }, 5)).rejects.toThrow(
+    expectRejection(
+      run("control", { ...scenario, fileSystem: "ext4" }, 5),
       /The promised transaction \d+ is lost/,
     );
 
