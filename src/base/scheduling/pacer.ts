@@ -16,12 +16,17 @@ export const STEP_MS = { besideClients: 1, alone: 2 };
 /** The pause after a step, as a multiple of its length. */
 const PAUSE = 4;
 /**
+ * The same for hurried `bulk` work. It can take seconds, and without pauses each connection would
+ * get only one request per step for that long.
+ */
+const HURRIED_PAUSE = 1;
+/**
  * The node counts as having clients for this long after a request. The time is short, so that a
  * monitor's occasional polls hardly slow background work.
  */
 export const CLIENTS_STAY_MS = 25;
 /**
- * How long `hurry` suspends the pauses. A caller that is still waiting afterward calls it again.
+ * How long `hurry` shortens the pauses. A caller that is still waiting afterward calls it again.
  */
 const HURRY_MS = 50;
 /**
@@ -156,8 +161,8 @@ export class Pacer implements TaskRunner {
  */
 class Lane {
   /**
-   * Pauses that would end before this time are skipped, because a client is waiting for the lane's
-   * work.
+   * Until this time, a client is waiting for the lane's work. The adaptive lane then skips its
+   * pauses, and the bulk lane shortens them.
    */
   hurriesUntilMs = Number.NEGATIVE_INFINITY;
   readonly #clock: PacerClock;
@@ -207,12 +212,14 @@ class Lane {
   }
 
   charge(spentMs: number): void {
-    this.#pausesUntilMs = Math.max(this.#pausesUntilMs, this.#clock.nowMs()) + PAUSE * spentMs;
+    const nowMs = this.#clock.nowMs();
+    const pause = !this.#isAdaptive && nowMs < this.hurriesUntilMs ? HURRIED_PAUSE : PAUSE;
+    this.#pausesUntilMs = Math.max(this.#pausesUntilMs, nowMs) + pause * spentMs;
   }
 
   get #pauseEndsAtMs(): number {
     const endsAtMs = Math.min(this.#pausesUntilMs, this.#aloneAtMs());
-    return endsAtMs < this.hurriesUntilMs ? Number.NEGATIVE_INFINITY : endsAtMs;
+    return this.#isAdaptive && endsAtMs < this.hurriesUntilMs ? Number.NEGATIVE_INFINITY : endsAtMs;
   }
 
   readonly #schedule = (): void => {

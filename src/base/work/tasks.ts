@@ -23,7 +23,7 @@ export interface TaskRunner {
    * turn. The queue `lane` then waits longer before its next step.
    */
   charge(lane: LaneName, spentMs: number): void;
-  /** Runs the steps of this queue without pauses for a moment, because a client waits for them. */
+  /** Shortens the pauses of this queue for a moment, because a client waits for its steps. */
   hurry(lane: LaneName): void;
   /**
    * Creates a task that calls `work` in each of its steps. `work` returns whether it needs another

@@ -63,7 +63,7 @@ test("without clients, steps of 2 ms follow each other directly", async () => {
   expect([scene.clock.nowMs(), scene.longestMs("backup")]).toEqual([100, 2]);
 });
 
-test("a lane that is hurried takes no pauses, but only for a moment", async () => {
+test("hurried adaptive work takes no pauses, but only for a moment", async () => {
   const scene = new Scene();
   scene.clients(() => 0.25);
   scene.pacer.hurry("adaptive");
@@ -71,6 +71,17 @@ test("a lane that is hurried takes no pauses, but only for a moment", async () =
   await scene.clock.runTurns();
   const gapsMs = scene.gapsMs("cleanup");
   expect(Math.max(...gapsMs.slice(0, 30))).toBeLessThan(1);
+  expect(gapsMs.at(-1)).toBeGreaterThanOrEqual(4);
+});
+
+test("hurried bulk work leaves half of the time to clients, but only for a moment", async () => {
+  const scene = new Scene();
+  scene.clients(() => 0.25);
+  scene.pacer.hurry("bulk");
+  scene.task("index", "bulk", 60);
+  await scene.clock.runTurns();
+  const gapsMs = scene.gapsMs("index");
+  for (const gapMs of gapsMs.slice(0, 15)) expect(gapMs).toBeWithin(1, 2);
   expect(gapsMs.at(-1)).toBeGreaterThanOrEqual(4);
 });
 
