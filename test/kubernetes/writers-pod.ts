@@ -50,11 +50,19 @@ function ownerIn({ message }: Error): string | undefined {
   return /^MOVED \d+ (.*):\d+$/.exec(message)?.[1];
 }
 
+/**
+ * ioredis stays `ready` for some milliseconds after it has read that the server closed the
+ * connection. A command in that time fails without being sent.
+ */
+function isOpen(redis: Redis | Cluster): boolean {
+  return redis.status === "ready" && (redis instanceof Cluster || redis.stream.writable);
+}
+
 async function write(ledger: Ledger, index: number): Promise<void> {
   let redis: Redis | Cluster | undefined;
   for (let number = 1; ; number++) {
     try {
-      if (redis?.status !== "ready") redis = await connectToOwner(SERVICE);
+      if (redis === undefined || !isOpen(redis)) redis = await connectToOwner(SERVICE);
       await redis.rpush(`${HOSTNAME}:${index}`, number);
       ledger.acknowledge(number, performance.now());
     } catch (error) {
