@@ -171,15 +171,19 @@ describe("the commands with a group of three", () => {
       { what: "the write to be refused" },
     );
     expect(put.stderr).toMatch(REFUSED);
+    const waiting = run(["health", "--ready", "--wait", "1m", "--node", `${leader},${gone!.url}`]);
     const table = await run(["status"]);
     expect(table.code).toBe(0);
     expect(table.stdout).toMatch(/follower1 .*unreachable/);
     expectExit(await run(["check", "--wait", "0s"]), 3, "follower1");
     expect(await run(["health", "--ready"])).toMatchObject({ code: 1 });
+    expectExit(await run(["health", "--ready", "--wait", "200ms"]), 1, "is not ready");
 
     const again = startNode(gone!.env);
     group.followers[0] = again;
     await waitUntilReady(again);
+    const stdout = `${leader} is ready\n${again.url} is ready\n`;
+    expect(await waiting).toMatchObject({ code: 0, stdout });
     expect(await run(["check"])).toMatchObject({ code: 0 });
   });
 });

@@ -144,7 +144,6 @@ test("a partitioned cluster is invalid usage", async () => {
 
 test.each([
   [["--spare", "--ready"], 1, "cannot be used with"],
-  [["--wait", "5s"], 1, "--wait only applies to --spare"],
   [["--spare", "--wait", "soon"], 1, "--wait"],
   [["--spare"], 2, "with a single --node URL"],
 ])("health %j with %d nodes is invalid usage", async (flags, count, text) => {

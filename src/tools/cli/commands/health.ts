@@ -2,7 +2,7 @@
 
 import { type Command, Option } from "commander";
 import { withHttps } from "#base/endpoints/loopback.ts";
-import { CommandEnd, CommandError, EXIT, UsageError } from "#base/process/exit-code.ts";
+import { CommandEnd, CommandError, EXIT } from "#base/process/exit-code.ts";
 import { kvnode } from "#base/text/terms.ts";
 import { readSettings } from "#server/config/read-settings.ts";
 import type { TlsFlags } from "#server/diagnosis/note.ts";
@@ -11,6 +11,7 @@ import { printJson, printLine, printNote } from "../io/output.ts";
 import { awaitSpare } from "../member/spare.ts";
 import { asFailure } from "../nodes/errors.ts";
 import { NodeClient } from "../nodes/node-client.ts";
+import { pollUntil } from "../nodes/retry.ts";
 import { ClientTransport, useTransport } from "../nodes/transport.ts";
 import {
   clientOfOneNode,
@@ -57,7 +58,7 @@ export function addHealth(program: Command): void {
     .addOption(nodeOption())
     .option("--ready", "check readiness: a leader has enough followers, or a follower is synced")
     .addOption(spare.conflicts("ready"))
-    .addOption(waitOption("with --spare, how long to wait, unless waiting can't help", "0s"))
+    .addOption(waitOption("how long to wait for the check to succeed", "0s"))
     .addOption(timeoutOption(2_000))
     .option("--json", "print the result as JSON")
     .addHelpText("after", exampleHelp(examples) + exitCodes)
@@ -65,17 +66,15 @@ export function addHealth(program: Command): void {
   addTlsOptions(command);
 }
 
-async function health(options: HealthOptions, command: Command): Promise<void> {
-  if (!options.spare && command.getOptionValueSource("wait") !== "default") {
-    throw new UsageError("--wait only applies to --spare: add --spare, or remove --wait.");
-  }
+async function health(options: HealthOptions): Promise<void> {
   const nodes = options.node ?? [ownNode(process.env)];
   const tls = (options.node === undefined ? ownTls : readTls)(options, process.env);
   // A node requires a token only for --spare, but a proxy in front of --node may always do so.
   const token = options.spare || options.node ? readToken(process.env) : undefined;
   useTransport(new ClientTransport({ nodes, token, confinesToken: true, tls }));
   if (options.spare) return reportSpare(nodes, options);
-  const findings = await Promise.all(nodes.map((node) => checkNode(node, options)));
+  const checkAll = () => Promise.all(nodes.map((node) => checkNode(node, options)));
+  const findings = await pollUntil(options.wait, checkAll, (all) => all.every(({ ok }) => ok));
   for (const { url, ok, sentence, json } of findings) {
     if (!options.json) {
       if (ok) printLine(sentence);

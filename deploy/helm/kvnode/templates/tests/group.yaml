@@ -18,7 +18,8 @@ spec:
       volumeMounts: {{- include "kvnode.tlsMounts" . | nindent 8 }}
   containers:
     - name: ready
-      args: [health, --ready]
+      # Just after an installation, DNS may have cached that a pod's name does not exist.
+      args: [health, --ready, --wait, 60s]
       {{- include "kvnode.client" . | nindent 6 }}
       volumeMounts: {{- include "kvnode.tlsMounts" . | nindent 8 }}
   volumes: {{- include "kvnode.clientVolumes" . | nindent 4 }}
