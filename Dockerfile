@@ -1,6 +1,6 @@
 # The first stage builds the executable, and the second copies it into a minimal image.
 
-FROM oven/bun:1.4.5 AS build
+FROM oven/bun:1.5.0 AS build
 WORKDIR /build
 # Install the dependencies first, so that this layer stays cached when only the sources change.
 COPY package.json package-lock.json bunfig.toml ./

@@ -2,7 +2,7 @@
 #   docker build -f deploy/redis.Dockerfile -t kvnode-redis .
 
 # This stage equals that of the default image, so that they share its cache.
-FROM oven/bun:1.4.5 AS build
+FROM oven/bun:1.5.0 AS build
 WORKDIR /build
 COPY package.json package-lock.json bunfig.toml ./
 RUN bun install --frozen-lockfile --production --omit=optional --ignore-scripts
