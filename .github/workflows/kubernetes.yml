@@ -26,9 +26,9 @@ jobs:
           cluster_name: kvnode
           config: test/kubernetes/kind.yaml
       - run: docker build --tag kvnode:test --tag kvnode:next .
-      - name: Build 1.0.0-rc.2, to upgrade from
+      - name: Build 1.0.0-rc.3, to upgrade from
         run: |
-          git worktree add ../kvnode-previous 31da1d44f
+          git worktree add ../kvnode-previous 9dec11bb4
           docker build --tag kvnode:previous ../kvnode-previous
       - run: kind load docker-image kvnode:test kvnode:next kvnode:previous --name kvnode
       - name: Run the scenarios, and show their table in the summary

@@ -11,6 +11,7 @@ export const RELEASES = {
   "0.9": "49a14e18",
   "1.0.0-rc.1": "fbaf4474",
   "1.0.0-rc.2": "31da1d44f",
+  "1.0.0-rc.3": "9dec11bb4",
 } as const;
 
 export type Version = keyof typeof RELEASES;

@@ -54,14 +54,6 @@ export class Release {
     const chart = previous?.chart ?? CHART;
     await this.#cluster.helm(["install", this.name, chart, ...this.#values, ...tag, ...WAIT]);
     await this.settle();
-    if (previous) await this.#untilNamesResolve();
-  }
-
-  /** The `helm test` of 1.0.0-rc.2 fails while DNS has cached that a pod's name does not exist. */
-  async #untilNamesResolve(): Promise<void> {
-    const nodes = (await this.members()).map(({ address }) => address).join();
-    const answer = () => this.kvnode("health", "--node", nodes).catch(() => undefined);
-    await waitUntil(answer, { ...PATIENTLY, what: "the pods' names to resolve" });
   }
 
   template(...flags: string[]): Promise<string> {

@@ -31,6 +31,7 @@ export const LEVELS: Readonly<Record<Version, number>> = {
   "0.9": 7,
   "1.0.0-rc.1": 7,
   "1.0.0-rc.2": 7,
+  "1.0.0-rc.3": 8,
 };
 
 const BUILD_MS = 300_000;

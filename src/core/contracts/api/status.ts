@@ -241,7 +241,7 @@ const CAUSE = object(
 );
 export type Cause = TypeOf<typeof CAUSE>;
 
-const RELEASE = optional(text("1.0.0-rc.3", "The version of kvnode that the process runs."));
+const RELEASE = optional(text("1.0.0-rc.4", "The version of kvnode that the process runs."));
 
 /** What the HTTP layer adds to the status of a member or a worker. */
 export const SERVER_STATUS = {
