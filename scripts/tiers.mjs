@@ -216,7 +216,7 @@ export const EXTENDED = [
   "test/unit/core/storage/image.test.ts",
   "test/unit/core/storage/migration-faults.test.ts",
   "test/unit/core/storage/power-cut.test.ts",
-  "test/unit/core/storage/snapshot-files.test.ts",
+  "test/unit/core/storage/block-files.test.ts",
   "test/unit/server/redis-files/compression.test.ts",
   "test/unit/server/redis-files/lzf.test.ts",
   "test/upgrade/backups.test.ts",

@@ -2,7 +2,7 @@
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import type { FollowerStatus, NodeStatus } from "#core/contracts/api/status.ts";
-import { snapshotsIn } from "#core/storage/database/data-directory.ts";
+import { blockFilesIn } from "#core/storage/database/data-directory.ts";
 import { freePorts, HOST } from "../../test/support/processes/free-port.ts";
 import type { WaitOptions } from "../../test/support/runner/wait-until.ts";
 import { BenchError } from "../runner/bench-error.ts";
@@ -138,9 +138,9 @@ export class Group {
     return this.#processes.until(what, condition, { timeoutMs: READY_MS_MAX, ...options });
   }
 
-  /** Waits until a node on disk has replaced its snapshot file with rows. */
+  /** Waits until a node on disk has replaced its block file with rows. */
   async rowsWritten(slot: number): Promise<void> {
-    const isGone = async () => snapshotsIn(this.directoryOf(slot) as string).length === 0;
+    const isGone = async () => blockFilesIn(this.directoryOf(slot) as string).length === 0;
     await this.until("the rows to be written", isGone);
   }
 

@@ -12,7 +12,7 @@ import { isInstalled } from "../systems/systems.ts";
 import { type Point, resolvePoint } from "../workloads.ts";
 
 interface Restartable extends Recoverable {
-  /** Resolves when the node has replaced its snapshot file with rows. Redis has no such work. */
+  /** Resolves when the node has replaced its block file with rows. Redis has no such work. */
   rowsWritten?(slot: number): Promise<void>;
 }
 

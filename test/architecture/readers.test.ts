@@ -24,7 +24,7 @@ const ALLOWED = [
   "core/replication/resources/memory.ts",
   "core/replication/rollback/",
   "core/routing/pull.ts",
-  "core/storage/snapshots/checkpoint-files.ts",
+  "core/storage/block-files/checkpoint-files.ts",
   "server/redis-server/files/staging-storage.ts",
   // These delete entries or count their memory, and show none.
   "core/engine/eviction.ts",

@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { statfsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { snapshotsIn } from "#core/storage/database/data-directory.ts";
+import { blockFilesIn } from "#core/storage/database/data-directory.ts";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 import { copyOf, KEYS, Workload } from "../redis/collections/after-loss.ts";
 import { dial, redisNodes } from "../redis/nodes.ts";
@@ -19,7 +19,7 @@ const [BATCHES, BATCH] = [15, 1_000];
 /** Writing the rows takes over a hundred steps, which leaves time to interrupt it. */
 const LONG_VALUE = "v".repeat(3_000);
 
-const filesOf = ({ env }: GroupNode) => snapshotsIn(env.DATA_DIR as string);
+const filesOf = ({ env }: GroupNode) => blockFilesIn(env.DATA_DIR as string);
 
 function randomWrites(workload: Workload): string[] {
   const key = () => `key${workload.below(BATCHES * BATCH)}`;

@@ -1,10 +1,10 @@
-/** A real node under sustained writes keeps its data in a snapshot file, and loses none of it. */
+/** A real node under sustained writes keeps its data in a block file, and loses none of it. */
 import { beforeAll, expect, test } from "bun:test";
 import { cpSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Redis } from "ioredis";
 import type { StatusAnswer } from "#core/contracts/api/status.ts";
-import { snapshotsIn } from "#core/storage/database/data-directory.ts";
+import { blockFilesIn } from "#core/storage/database/data-directory.ts";
 import { dial, portOf, redisNodes } from "../redis/nodes.ts";
 import { OK, times } from "../redis/wire.ts";
 import { logged } from "../support/processes/guarded-nodes.ts";
@@ -18,7 +18,7 @@ nodes.endWith("each test");
 
 /** The low limit shortens the spans of the log. The data is still too large for a stop to merge. */
 const CACHE = { MAX_MEMORY: "160MiB", EVICTION: "lru" };
-const filesOf = ({ env }: GroupNode) => snapshotsIn(env.DATA_DIR as string);
+const filesOf = ({ env }: GroupNode) => blockFilesIn(env.DATA_DIR as string);
 /** More keys than the cache holds. */
 const KEYS = 40_000;
 
@@ -91,9 +91,9 @@ test.if(hasLog())("after a clean stop, the image and the files have the same dat
   expect(await keysOf(await nodes.alone(withImage))).toEqual(stoppedKeys);
 });
 
-test.if(hasLog())("an image does not hide that a snapshot file was damaged", async () => {
+test.if(hasLog())("an image does not hide that a block file was damaged", async () => {
   const env = copyOfStopped();
-  const [file = ""] = snapshotsIn(env.DATA_DIR);
+  const [file = ""] = blockFilesIn(env.DATA_DIR);
   writeFileSync(file, readFileSync(file, "latin1").replace(">vv", ">vw"), "latin1");
   const { code, stderr } = await nodes.start({ ...env, WRITE_QUORUM: "0" }).finished;
   expect([code, stderr]).toEqual([2, expect.stringContaining("holds data and is damaged")]);

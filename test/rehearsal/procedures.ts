@@ -4,7 +4,7 @@
  */
 import assert from "node:assert/strict";
 import { Wire } from "../redis/wire.ts";
-import { watchSnapshotFiles } from "../support/checks/snapshot-watch.ts";
+import { watchBlockFiles } from "../support/checks/block-file-watch.ts";
 import { launch } from "../support/processes/beside-files.ts";
 import { logged } from "../support/processes/guarded-nodes.ts";
 import type { Application } from "./application.ts";
@@ -91,7 +91,7 @@ async function replaceMember(deployment: Deployment, application: Application): 
   const others = deployment.machines.filter((machine) => machine !== old);
   application.conditions.leaving.add(old);
   application.conditions.removed.add(old);
-  using files = watchSnapshotFiles(deployment.dataDirectoryOf(added));
+  using files = watchBlockFiles(deployment.dataDirectoryOf(added));
   deployment.start(added);
   if (deployment.controller) {
     await deployment.until(added, "/ready");

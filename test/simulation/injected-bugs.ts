@@ -178,8 +178,8 @@ const ROLLBACK_BUGS = {
 } satisfies Descriptions;
 
 const FILE_BUGS = {
-  "file-unsynced": "a follower counts before its snapshot file is synced",
-  "file-revives": "a deleted key returns from a snapshot file once its tombstone is purged",
+  "file-unsynced": "a follower counts before its block file is synced",
+  "file-revives": "a deleted key returns from a block file once its tombstone is purged",
   "walk-ascends": "a checkpoint's file misses the records that compaction renumbers meanwhile",
   "checkpoint-survives": "a checkpoint into files goes on after a snapshot has replaced its state",
   "released-in-checkpoint": "the row writer releases a file while a checkpoint writes the next one",

@@ -13,7 +13,7 @@ const RANGES = byTier({ quick: 1, all: 2 });
 /** Seed 3 takes as long as twenty others, so the range starts after it. */
 const FIRST = SEED + 3;
 const SEEDS = Array.from({ length: RANGES * SEEDS_PER_RANGE }, (_, at) => FIRST + at);
-/** Few seeds restart a node while it has a snapshot file. */
+/** Few seeds restart a node while it has a block file. */
 const WITH_FILES = byTier<number[]>({ quick: [], all: [54, 61] });
 const sums: RunSums[] = [];
 

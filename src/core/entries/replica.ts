@@ -174,13 +174,13 @@ export class Replica extends ReplicaReads {
   /**
    * Builds the deferred indexes, in steps of about a millisecond. Between the steps, `apply` may
    * postpone an entry, and then returns true even if the entry is not newer. With `withBlocks`, the
-   * first steps yield the blocks of a snapshot file, as `blocks` does.
+   * first steps yield the blocks of a block file, as `blocks` does.
    */
   *indexing({ withBlocks = false } = {}): Generator<Uint8Array | undefined> {
     yield* this.load.indexing(this.data, (held) => this.apply(held), withBlocks);
   }
 
-  /** Yields all entries as blocks for a snapshot file. The replica may change; see `blocksOf`. */
+  /** Yields all entries as blocks for a block file. The replica may change; see `blocksOf`. */
   blocks(blockBytes?: number): Iterable<Uint8Array> {
     return blocksOf(this.data.store, blockBytes);
   }

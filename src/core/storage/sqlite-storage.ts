@@ -66,7 +66,7 @@ export interface DiskStorage
   /**
    * Verifies the rows of a group that had this many entries at startup, and yields the bytes read
    * in each step. Commits may run between steps. Throws StorageError. Once damage has been found,
-   * every commit throws too. `file` has the steps that verify the group's snapshot file.
+   * every commit throws too. `file` has the steps that verify the group's block file.
    */
   verifying(group: number, entries: number, file?: Iterable<number>): Generator<number>;
   /**
@@ -87,7 +87,7 @@ export interface DiskStorage
   /** Makes the next commit throw this error of the disk, which the caller can't report. */
   noteFailure(error: unknown): void;
   /**
-   * Makes every earlier snapshot of hard links fail to start, as a clean stop does. The directory
+   * Makes every earlier hard-link copy fail to start, as a clean stop does. The directory
    * changes before the call returns. If the disk fails, the next commit throws.
    */
   passMilestone(): Promise<void>;
@@ -450,7 +450,7 @@ export class SqliteStorage implements DiskStorage {
         hasFile ||= sides.knownRemoved(group) !== undefined;
         return sides.knownCurrent(group);
       });
-      // Beside a snapshot file, the rows are only a part of the entries.
+      // Beside a block file, the rows are only a part of the entries.
       if (!hasFile && found + (this.#removed.get(group) ?? 0) < entries) {
         throw new DamagedRow(`the number of entries of group ${group}`);
       }

@@ -9,7 +9,7 @@ import { isPacked, packedTimeBytes, SHARING_BYTES } from "./load-sizes.ts";
 import { contentBytes, memberBytes } from "./parts.ts";
 import type { MembersRecord, StringRecord } from "./records.ts";
 
-/** What an entry takes besides its key and value: in a snapshot file, a row, and the index. */
+/** What an entry takes besides its key and value: in a block file, a row, and the index. */
 const OVERHEAD = { file: 30, row: 24, index: 12, expiry: 8, metadata: ID_LENGTH + 16 };
 /** The sizes by which SQLite divides a row among pages; see "B-tree Pages" in its file format. */
 const PAGE = { bytes: 4_096, cells: 4_088, overflow: 4_092, localMax: 4_061, localMin: 489 };
@@ -20,7 +20,7 @@ const CHUNK_BYTES = 1_000;
 
 export class DiskSizes {
   /**
-   * The size of the snapshot file, which holds the loaded data until all database rows are written.
+   * The size of the block file, which holds the loaded data until all database rows are written.
    */
   fileBytes = 0;
   /** The size of the database. */

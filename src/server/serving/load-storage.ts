@@ -12,13 +12,16 @@ import {
 } from "#core/contracts/interfaces/storage.ts";
 import type { Replica } from "#core/entries/replica.ts";
 import { LoadedEntries, loadInSteps } from "#core/replication/replica-contents.ts";
-import { snapshotsIn, storedBytes } from "#core/storage/database/data-directory.ts";
+import { blockDirectory, blockFilePathOf } from "#core/storage/block-files/block-directory.ts";
+import {
+  type FileOptions,
+  StorageWithFiles,
+} from "#core/storage/block-files/storage-with-files.ts";
+import { blockFilesIn, storedBytes } from "#core/storage/database/data-directory.ts";
 import { despiteFailingDisk } from "#core/storage/disk/disk-error.ts";
 import { uncheckedFile } from "#core/storage/disk/files-in-use.ts";
 import { createMemoryStorage } from "#core/storage/memory.ts";
 import type { MigrationOptions } from "#core/storage/migrations/node-file.ts";
-import { snapshotDirectory, snapshotPathOf } from "#core/storage/snapshots/snapshot-directory.ts";
-import { type FileOptions, StorageWithFiles } from "#core/storage/snapshots/snapshot-files.ts";
 import { openSqliteStorage, openSqliteStorageInSteps } from "#core/storage/sqlite.ts";
 import type { DiskStorage } from "#core/storage/sqlite-storage.ts";
 import { FileGuard } from "./file-guard.ts";
@@ -127,10 +130,10 @@ export async function loadStorage(options: LoadOptions): Promise<NodeStorage> {
   const { isSingle = false, garbage } = options;
   const onStrayFiles = isSingle ? logStrayFiles(logger) : undefined;
   const opening = { ...options, directory, isSingle, onStrayFiles };
-  // Open a small directory in one step, unless it has snapshot files. This shortcut does not read a
+  // Open a small directory in one step, unless it has block files. This shortcut does not read a
   // partition until that partition is opened, which is too late to reject a damaged file.
   // Either way of opening reports a directory that can't be read.
-  const hasFiles = despiteFailingDisk(() => image.exists || snapshotsIn(directory).length > 0);
+  const hasFiles = despiteFailingDisk(() => image.exists || blockFilesIn(directory).length > 0);
   if (bytes < LARGE_BYTES && !hasFiles) {
     return serving(openSqliteStorage(opening));
   }
@@ -187,23 +190,23 @@ function needsImage(directory: string, replicas: Map<number, Replica>): boolean 
   return hasMarks || storedBytes(directory) >= LARGE_BYTES;
 }
 
-/** Adds the snapshot files to the database, and guards all of them against a removal. */
+/** Adds the block files to the database, and guards all of them against a removal. */
 function withFiles(rows: DiskStorage, directory: string, options: LoadOptions) {
   const { adviceOnLoss, logger, savedCopies } = options;
-  const files = new StorageWithFiles(rows, snapshotDirectory(directory, rows), { savedCopies });
-  function findLostSnapshot(): FilesLost | undefined {
+  const files = new StorageWithFiles(rows, blockDirectory(directory, rows), { savedCopies });
+  function findLostBlockFile(): FilesLost | undefined {
     try {
       const name = files.findLost();
       if (name === undefined) return undefined;
-      const path = snapshotPathOf(directory, name);
+      const path = blockFilePathOf(directory, name);
       return new FilesLost(`${path} was removed, moved or replaced while it was in use.`);
     } catch (error) {
       if (!(error instanceof StorageError)) throw error;
       const { code = "EIO", path } = (error.cause ?? {}) as NodeJS.ErrnoException;
-      return uncheckedFile(path ?? snapshotPathOf(directory, "*"), code);
+      return uncheckedFile(path ?? blockFilePathOf(directory, "*"), code);
     }
   }
-  const findLoss = () => rows.findLoss() ?? findLostSnapshot();
+  const findLoss = () => rows.findLoss() ?? findLostBlockFile();
   return { files, guard: new FileGuard({ findLoss, advice: adviceOnLoss, logger }) };
 }
 

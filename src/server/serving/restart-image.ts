@@ -7,13 +7,13 @@ import { join } from "node:path";
 import type { Logger } from "#base/logging/log.ts";
 import { DATABASE_FILE } from "#base/process/data-names.ts";
 import { isPresent } from "#base/tolerate.ts";
-import { type SnapshotFiles, StorageError } from "#core/contracts/interfaces/storage.ts";
+import { type BlockFiles, StorageError } from "#core/contracts/interfaces/storage.ts";
 import type { Replica } from "#core/entries/replica.ts";
+import { readBlocks } from "#core/storage/block-files/file-format.ts";
 import { imagePathOf } from "#core/storage/database/data-directory.ts";
 import { toStorageError } from "#core/storage/disk/disk-error.ts";
-import { readBlocks } from "#core/storage/snapshots/file-format.ts";
-import { type ImageContext, readImage, writeImage } from "#core/storage/snapshots/image-file.ts";
-import { NoImage } from "#core/storage/snapshots/image-stream.ts";
+import { type ImageContext, readImage, writeImage } from "#core/storage/image/image-file.ts";
+import { NoImage } from "#core/storage/image/image-stream.ts";
 import type { DiskStorage } from "#core/storage/sqlite-storage.ts";
 import { buildId } from "./build-id.ts";
 
@@ -65,10 +65,10 @@ export class RestartImage {
   }
 
   /**
-   * Verifies the database rows and the snapshot files, which a start from the image does not load.
+   * Verifies the database rows and the block files, which a start from the image does not load.
    * Does nothing once the verification has succeeded.
    */
-  *verifying(storage: DiskStorage, files: SnapshotFiles): Generator<number> {
+  *verifying(storage: DiskStorage, files: BlockFiles): Generator<number> {
     if (this.#unverifiedStarts === 0) return;
     for (const [group, entries] of this.#unverified) {
       yield* storage.verifying(group, entries, verifyingFile(files, group));
@@ -105,7 +105,7 @@ export class RestartImage {
 }
 
 /** Yields the size of each block. It ends early once the node has replaced or merged the file. */
-function* verifyingFile(files: SnapshotFiles, group: number): Generator<number> {
+function* verifyingFile(files: BlockFiles, group: number): Generator<number> {
   const file = files.adopted.get(group);
   if (file === undefined) return;
   for (const { length } of readBlocks(file, files.directory)) {

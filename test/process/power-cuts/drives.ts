@@ -14,7 +14,7 @@ import { basename, join } from "node:path";
 import { attempt } from "#base/attempt.ts";
 import { DATA_FOLDER } from "#base/process/data-names.ts";
 import type { Random } from "#base/random.ts";
-import { snapshotsIn } from "#core/storage/database/data-directory.ts";
+import { blockFilesIn } from "#core/storage/database/data-directory.ts";
 import { chance, pick } from "../../simulation/draw.ts";
 import { PrivateVolume } from "../../support/faults/private-volume.ts";
 import { has, hasLinux, succeeds } from "../../support/runner/needs.ts";
@@ -88,11 +88,11 @@ export class Drives implements Disposable {
     return this.#volume.enter(["setpriv", "--pdeathsig", "KILL", ...command]);
   }
 
-  /** The names of the snapshot files on each drive. */
-  snapshotFiles(): string[][] {
+  /** The names of the block files on each drive. */
+  blockFiles(): string[][] {
     return this.#names.map((name) => {
       const data = join(this.#outside(name), "data");
-      return [data, join(data, DATA_FOLDER)].flatMap(snapshotsIn).map((path) => basename(path));
+      return [data, join(data, DATA_FOLDER)].flatMap(blockFilesIn).map((path) => basename(path));
     });
   }
 

@@ -136,7 +136,7 @@ export class History {
     return { number, witness, adds: true, commands };
   }
 
-  /** Changes so many keys that a snapshot file is cheaper than their rows. */
+  /** Changes so many keys that a block file is cheaper than their rows. */
   #churn(number: number): string[][] {
     const keys = this.#churnedKeys;
     if (keys === 0) return [];

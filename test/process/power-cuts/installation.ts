@@ -15,14 +15,14 @@ type Moment = (typeof MOMENTS)[number];
 
 /** A second more than deferred syncs may take. */
 const PAUSE_MS = 3_000;
-/** Far more transactions than a churn needs to reach checkpoints into snapshot files. */
+/** Far more transactions than a churn needs to reach checkpoints into block files. */
 const ADDED_MAX = 5_000;
 
 export interface Scenario extends Omit<DriveOptions, "count"> {
   readonly mode: Mode;
   /** Leaves the nodes only this much room, which they fill before each cut. */
   readonly freeBytes?: number;
-  /** A load on this many small keys. Each cut then waits for checkpoints into snapshot files. */
+  /** A load on this many small keys. Each cut then waits for checkpoints into block files. */
   readonly churnedKeys?: number;
   /** A low limit shortens the spans of the log. */
   readonly maxMemory?: string;
@@ -65,10 +65,10 @@ export async function play(scenario: Scenario, { seed, rounds, directory }: Run)
     throw new Error(`In ${step}: ${(error as Error).message}\n${installation.logs}`);
   }
   const { cuts, sent, refused, lost, withFile, withTwoFiles } = installation.counts;
-  if (churnedKeys && withFile === 0) throw new Error("No cut has left a snapshot file.");
+  if (churnedKeys && withFile === 0) throw new Error("No cut has left a block file.");
   return (
     `${cuts} cuts, ${sent} transactions, ${refused} refused, ${lost} lost before their sync; ` +
-    `${withFile} cuts left a snapshot file, and ${withTwoFiles} of them a second one`
+    `${withFile} cuts left a block file, and ${withTwoFiles} of them a second one`
   );
 }
 
@@ -129,7 +129,7 @@ class Installation implements AsyncDisposable {
     // Each wait demands progress, so that a slow machine may take its time to fill a volume.
     while (!isEnough()) {
       const before = added();
-      if (before > ADDED_MAX && !usesFiles()) throw new Error("No span goes into a snapshot file.");
+      if (before > ADDED_MAX && !usesFiles()) throw new Error("No span goes into a block file.");
       const what = `a write that adds data (last refusal: ${refusal()})`;
       await server.until(() => added() > before || isEnough(), { what });
     }
@@ -150,14 +150,14 @@ class Installation implements AsyncDisposable {
     await stopAll(this.#servers, "SIGKILL");
   }
 
-  /** Returns a function that tells whether each node has begun two snapshot files since now. */
+  /** Returns a function that tells whether each node has begun two block files since now. */
   #watchFiles(): () => boolean {
     const { scenario, drives } = this.#parts;
     if (!scenario.churnedKeys) return () => true;
-    const before = drives.snapshotFiles();
+    const before = drives.blockFiles();
     const seen = before.map((names) => new Set(names));
     return () => {
-      for (const [at, names] of drives.snapshotFiles().entries()) {
+      for (const [at, names] of drives.blockFiles().entries()) {
         for (const name of names) seen[at]?.add(name);
       }
       return before.every(({ length }, at) => (seen[at]?.size ?? 0) >= length + 2);
@@ -202,7 +202,7 @@ class Installation implements AsyncDisposable {
     for (const server of this.#servers) checkLog(server);
     await drives.restorePower();
     this.counts.cuts++;
-    const files = Math.max(...drives.snapshotFiles().map(({ length }) => length));
+    const files = Math.max(...drives.blockFiles().map(({ length }) => length));
     if (files > 0) this.counts.withFile++;
     if (files > 1) this.counts.withTwoFiles++;
   }

@@ -36,7 +36,7 @@ describe("a power cut leaves a prefix with all promised transactions", () => {
   for (const fileSystem of ["ext4", "xfs", "btrfs"] as const) {
     for (const [name, mode] of Object.entries(MODES)) {
       prove(`${fileSystem}, ${name}`, { fileSystem, mode });
-      prove(`${fileSystem}, ${name}, snapshot files`, { fileSystem, mode, ...CHURN });
+      prove(`${fileSystem}, ${name}, block files`, { fileSystem, mode, ...CHURN });
       // A node can keep room for itself only on a file system that overwrites in place.
       if (fileSystem === "btrfs") continue;
       prove(`${fileSystem}, ${name}, nearly full`, { fileSystem, mode, freeBytes: 48 * 2 ** 20 });

@@ -2,7 +2,7 @@
 
 import { randomBelow } from "#base/random.ts";
 import { pick, shuffled } from "../../simulation/draw.ts";
-import { watchSnapshotFiles } from "../../support/checks/snapshot-watch.ts";
+import { watchBlockFiles } from "../../support/checks/block-file-watch.ts";
 import { waitUntil } from "../../support/runner/wait-until.ts";
 import { writeBallast, writeManyEntries } from "./ballast.ts";
 import { type Fixture, GroupRound } from "./group-round.ts";
@@ -285,7 +285,7 @@ class KillRound extends GroupRound {
     await randomSleep(random, 400);
     // Another fault may keep it from catching up.
     if (this.#plan.extraFault !== "nothing") return victim.start();
-    using files = watchSnapshotFiles(victim.directory as string);
+    using files = watchBlockFiles(victim.directory as string);
     await this.recover();
     if (files.appeared) tally.bulkTransfers += 1;
   }

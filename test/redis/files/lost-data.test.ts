@@ -181,7 +181,7 @@ test("the command that loads rescued data changes nothing once that file is gone
   node.run("diff -r before dir");
 });
 
-test("a snapshot of hard links brings back its save right after the next write", async () => {
+test("a hard-link copy brings back its save right after the next write", async () => {
   await using node = await startWithCopies([]);
   await node.ask("SAVE");
   node.run("cp -al dir snapshot");

@@ -157,7 +157,7 @@ test("corrupt data is refused, with an offer of the last save", async () => {
   expect(await visit(directory, ["GET a"])).toEqual(["1"]);
 });
 
-test("a snapshot of hard links brings back its save, even after a kill", async () => {
+test("a hard-link copy brings back its save, even after a kill", async () => {
   const [directory, snapshot] = [newDirectory(), newDirectory()];
   await using server = await start(directory);
   for (const command of ["SET a good", "SAVE"]) await server.ask(command);

@@ -1,4 +1,4 @@
-/** The snapshot files and images of a simulated disk. A power failure undoes unsynced changes. */
+/** The block files and images of a simulated disk. A power failure undoes unsynced changes. */
 import {
   type Directory,
   type GrowingFile,

@@ -1,5 +1,5 @@
 /**
- * A disk on which the real `StorageWithFiles` keeps rows and snapshot files. The base class has the
+ * A disk on which the real `StorageWithFiles` keeps rows and block files. The base class has the
  * logical state, as if every block had been staged in rows. Only the checkers read that state.
  */
 import { runAtOnce } from "#base/scheduling/time-slice.ts";
@@ -13,7 +13,10 @@ import {
 import { entriesIn } from "#core/entries/formats/entry-block.ts";
 import { unpacked } from "#core/entries/formats/packed-entry.ts";
 import { contentsOf } from "#core/replication/replica-contents.ts";
-import { type FileOptions, StorageWithFiles } from "#core/storage/snapshots/snapshot-files.ts";
+import {
+  type FileOptions,
+  StorageWithFiles,
+} from "#core/storage/block-files/storage-with-files.ts";
 import { commitUnder, type DiskUser } from "#playground/simulation/disk.ts";
 import { equalsDisk } from "../invariants/equals-disk.ts";
 import { InspectedDisk } from "../world/inspected-disk.ts";

@@ -1,5 +1,5 @@
 /**
- * The spans of a commit log, as far as checkpoints into snapshot files need them; see
+ * The spans of a commit log, as far as checkpoints into block files need them; see
  * src/core/storage/FILE-CHECKPOINTS.md. The planner, its files and the replicas are real.
  *
  * The rows always have every commit, as they would after a replay. So only an adoption needs the

@@ -9,7 +9,7 @@ import type { LogPace } from "./log.ts";
 const SHARES = { plain: 0.75, withLoss: 0.25 };
 /** The fraction of them with room for two states, and small pages for an image to replace. */
 const ROOMY = 0.7;
-/** The fraction of the runs in which checkpoints go into snapshot files. */
+/** The fraction of the runs in which checkpoints go into block files. */
 const WITH_CHECKPOINTS = 0.4;
 
 export function withBulkTransfer<P extends RunParameters>(drawn: P): P {

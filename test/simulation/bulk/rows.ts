@@ -1,4 +1,4 @@
-/** The rows of a simulated disk, with the keys that were removed from its snapshot files. */
+/** The rows of a simulated disk, with the keys that were removed from its block files. */
 import {
   FILES_GROUP,
   type GroupChange,

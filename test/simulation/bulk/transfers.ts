@@ -1,4 +1,4 @@
-/** Gives the processes their builds, counts bulk transfers, and checks the snapshot files. */
+/** Gives the processes their builds, counts bulk transfers, and checks the block files. */
 import { crc32 } from "node:zlib";
 import type { PeerMessage } from "#core/contracts/protocol/messages.ts";
 import type { Build } from "#core/contracts/protocol/replica-state.ts";

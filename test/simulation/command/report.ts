@@ -33,7 +33,7 @@ export function formatSums(sums: RunSums | undefined): string {
   }
   parts.push(
     `${count(sums.acceptedOffers)} accepted offers, ${count(sums.images)} images`,
-    `${count(sums.files)} snapshot files with ${count(sums.startsFromFile)} starts from one`,
+    `${count(sums.files)} block files with ${count(sums.startsFromFile)} starts from one`,
     `${count(sums.begunCheckpoints)} checkpoints into files (${count(sums.adoptedCheckpoints)} ` +
       `adopted, ${count(sums.canceledCheckpoints)} canceled)`,
   );

@@ -1,4 +1,4 @@
-/** Schedules in which a snapshot file has the data of a follower, or is about to. */
+/** Schedules in which a block file has the data of a follower, or is about to. */
 import type { DiskWithFiles } from "../bulk/disk-with-files.ts";
 import type { LogHost, LogPace } from "../bulk/log.ts";
 import { filled } from "./flushes.ts";

@@ -6,8 +6,8 @@ import { afterEach } from "bun:test";
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { type RowStorage, type Storage, StorageError } from "#core/contracts/interfaces/storage.ts";
-import { snapshotDirectory } from "#core/storage/snapshots/snapshot-directory.ts";
-import { StorageWithFiles } from "#core/storage/snapshots/snapshot-files.ts";
+import { blockDirectory } from "#core/storage/block-files/block-directory.ts";
+import { StorageWithFiles } from "#core/storage/block-files/storage-with-files.ts";
 import { openSqliteStorage } from "#core/storage/sqlite.ts";
 import { FAST_ROOT, temporaryDirectories } from "../runner/temporary-directory.ts";
 
@@ -42,9 +42,9 @@ export class KeptStorages {
     };
   };
 
-  /** Like `create`, with snapshot files. */
+  /** Like `create`, with block files. */
   readonly createWithFiles = (nodeId: string): Storage => {
-    const directory = snapshotDirectory(join(this.root, nodeId));
+    const directory = blockDirectory(join(this.root, nodeId));
     const spareBytes = () => this.spareBytes.get(nodeId) ?? directory.spareBytes();
     return new StorageWithFiles(this.create(nodeId), { ...directory, spareBytes });
   };

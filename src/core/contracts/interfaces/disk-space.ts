@@ -8,7 +8,7 @@ const ENTRY_BYTES = 32;
 
 /**
  * The disk space to allow for database rows, as a multiple of the entries' size in memory or in a
- * snapshot file. A row may leave half of its page empty, and the index repeats its key.
+ * block file. A row may leave half of its page empty, and the index repeats its key.
  */
 export const ROW_SPACE = 3;
 
@@ -31,8 +31,8 @@ export interface DiskUse {
    * entries that are only in the commit log into rows.
    */
   readonly uncheckpointedBytes: number;
-  /** The size of the snapshot files that hold data. */
-  readonly snapshotBytes?: number;
+  /** The size of the block files that hold data. */
+  readonly blockFileBytes?: number;
   /** An upper bound on the database space that is kept for merging those files. */
   readonly owedBytes?: number;
 }
@@ -90,9 +90,9 @@ export function reserveFor(dataBytes: number): number {
   return Math.ceil(MIB + Math.min(dataBytes / 2, 8 * MIB) + dataBytes / 16);
 }
 
-/** Returns the size of the data, in rows and in snapshot files. */
-export function usedBytesOf({ dataBytes, snapshotBytes = 0 }: DiskUse): number {
-  return dataBytes + snapshotBytes;
+/** Returns the size of the data, in rows and in block files. */
+export function usedBytesOf({ dataBytes, blockFileBytes = 0 }: DiskUse): number {
+  return dataBytes + blockFileBytes;
 }
 
 /**
@@ -118,7 +118,7 @@ export function roomAfter(use: DiskUse, { logBytes, rowBytes }: DiskCost, share:
   const reserveBytes = reserveFor(usedBytesOf(use) + uncheckpointedBytes);
   // The reserve includes space for the log files, so count them as free, up to a quarter of it.
   const freeBytes = use.freeBytes + Math.min(use.logFileBytes, reserveBytes / 4) - logBytes;
-  // Deletes may use the space that is kept for snapshot files, because they leave less to merge.
+  // Deletes may use the space that is kept for block files, because they leave less to merge.
   const keptBytes = share * (reserveBytes + (use.owedBytes ?? 0));
   const forRows = freeBytes + use.freePageBytes - uncheckpointedBytes - keptBytes;
   return Math.min(forRows, freeBytes - (share * reserveBytes) / 2);

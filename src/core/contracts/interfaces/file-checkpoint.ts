@@ -1,5 +1,5 @@
 /**
- * How a commit log checkpoints a span into snapshot files instead of rows; see
+ * How a commit log checkpoints a span into block files instead of rows; see
  * src/core/storage/FILE-CHECKPOINTS.md.
  */
 import type { GroupRecord } from "../protocol/group-record.ts";
@@ -11,7 +11,7 @@ export interface SpanChanges {
   removals: number;
 }
 
-/** The change that stores the list of snapshot files. */
+/** The change that stores the list of block files. */
 export interface Naming {
   readonly group: number;
   readonly record: GroupRecord;
@@ -30,7 +30,7 @@ export interface CheckpointPlanner {
   begin(span: LoggedSpan): FileCheckpoint | undefined;
 }
 
-/** One snapshot file for each group that a span has changed. No method throws a disk error. */
+/** One block file for each group that a span has changed. No method throws a disk error. */
 export interface FileCheckpoint {
   readonly groups: readonly number[];
   /** An estimate of the files' total size. */

@@ -11,7 +11,7 @@
 import { named, wayBack } from "#base/text/terms.ts";
 import type { Entry } from "../../entries/formats/entry.ts";
 import type { Replica } from "../../entries/replica.ts";
-import { emptyRecord, type GroupRecord, type SnapshotFile } from "../protocol/group-record.ts";
+import { type BlockFile, emptyRecord, type GroupRecord } from "../protocol/group-record.ts";
 import type { DiskSpace } from "./disk-space.ts";
 import type { CheckpointPlanner } from "./file-checkpoint.ts";
 
@@ -26,7 +26,7 @@ export interface GroupChange {
    */
   readonly incoming?: readonly Entry[];
   /**
-   * Entries for the staging state, as blocks of a snapshot file (entry-block.ts). One staging state
+   * Entries for the staging state, as blocks of a block file (entry-block.ts). One staging state
    * uses either `incoming` or `blocks`, never both.
    */
   readonly blocks?: readonly Uint8Array[];
@@ -51,7 +51,7 @@ export type ReplicaChange = Omit<GroupChange, "group" | "record">;
  * can have this number.
  */
 export const LEVEL_GROUP = 2 ** 31 - 2;
-/** The number of the empty pseudo-group whose record stores the list of snapshot files. */
+/** The number of the empty pseudo-group whose record stores the list of block files. */
 export const FILES_GROUP = 2 ** 31 - 3;
 
 export function levelChange(featureLevel: number) {
@@ -72,7 +72,7 @@ export function storedLevelOf(stored: StoredGroup | undefined, levelMax: number)
   );
 }
 
-/** The entry that stands for the removal of a key from a snapshot file. */
+/** The entry that stands for the removal of a key from a block file. */
 export function removalOf(key: string): Entry {
   return { key, value: undefined, epoch: 0, sequence: 0 };
 }
@@ -82,7 +82,7 @@ export interface StoredGroup {
   readonly record: GroupRecord;
   /** The entries of the group's live state, in no particular order. */
   readonly entries: Iterable<Entry>;
-  /** The entries of the group's snapshot file, which `removed` and then `entries` override. */
+  /** The entries of the group's block file, which `removed` and then `entries` override. */
   readonly file?: Iterable<Entry> | undefined;
   /** The keys that were removed since the group has had that file, as entries of `removalOf`. */
   readonly removed?: Iterable<Entry> | undefined;
@@ -91,8 +91,8 @@ export interface StoredGroup {
 export interface Storage {
   /** Whether data survives a restart. If not, callers may omit the entries from commits. */
   readonly durable: boolean;
-  /** The snapshot files, if this storage supports them. Otherwise no change may have `blocks`. */
-  readonly files?: SnapshotFiles | undefined;
+  /** The block files, if this storage supports them. Otherwise no change may have `blocks`. */
+  readonly files?: BlockFiles | undefined;
   /** Measures the disk space. If absent, no write is refused for lack of disk space. */
   readonly space?: DiskSpace | undefined;
   /** Returns every stored group. Call it once, before the first commit. */
@@ -122,12 +122,12 @@ export interface Storage {
  * group has `forgotten` since its last adoption.
  */
 export interface RowStorage extends Storage {
-  /** Lets the storage checkpoint its log into snapshot files. Absent if it has no log. */
+  /** Lets the storage checkpoint its log into block files. Absent if it has no log. */
   readonly fileCheckpoints?: FileCheckpoints | undefined;
   /** Whether background work should wait, because its next step would block on a deferred sync. */
   awaitsSync?(): boolean;
   /**
-   * Writes database rows for entries that the live state so far has only in its snapshot file.
+   * Writes database rows for entries that the live state so far has only in its block file.
    * Throws StorageError, after which the caller must write all of the file's entries again.
    */
   writeRows(group: number, entries: readonly Entry[]): void;
@@ -150,7 +150,7 @@ export interface FileCheckpoints {
  * The files that hold received snapshots and checkpoints until their entries are written as
  * database rows. See src/core/replication/follower/BULK.md.
  */
-export interface SnapshotFiles extends Pick<RowStorage, "writeRows" | "awaitsSync"> {
+export interface BlockFiles extends Pick<RowStorage, "writeRows" | "awaitsSync"> {
   readonly directory: Directory;
   readonly checkpoints: Pick<FileCheckpoints, "isActive" | "end"> | undefined;
   /**
@@ -159,16 +159,16 @@ export interface SnapshotFiles extends Pick<RowStorage, "writeRows" | "awaitsSyn
    */
   replicaOf: (group: number) => Replica | undefined;
   /** By group, the files that are part of a live state. */
-  readonly adopted: ReadonlyMap<number, SnapshotFile>;
+  readonly adopted: ReadonlyMap<number, BlockFile>;
   /**
-   * Gives up a snapshot file. Call it once every entry of the file's group has a database row.
+   * Gives up a block file. Call it once every entry of the file's group has a database row.
    * Throws StorageError.
    */
-  release(file: SnapshotFile): void;
+  release(file: BlockFile): void;
 }
 
 /**
- * A directory for snapshot files and images (saved copies of the in-memory store). Only `write`,
+ * A directory for block files and images (saved copies of the in-memory store). Only `write`,
  * `create` and `read` throw, with a StorageError.
  */
 export interface Directory {
@@ -183,7 +183,7 @@ export interface Directory {
   remove(name: string): void;
   /**
    * Returns the free disk space, less a reserve for commits and for the database rows that the
-   * snapshot files in use will become.
+   * block files in use will become.
    */
   spareBytes(): number;
   damaged(name: string): StorageError;

@@ -146,11 +146,11 @@ export interface GroupRecord {
   readonly quorumSetting?: StoredQuorumSetting | undefined;
   /** The node's feature level. Set only in the record of the pseudo-group LEVEL_GROUP. */
   readonly featureLevel?: number;
-  /** The node's snapshot files. Set only in the record of the pseudo-group FILES_GROUP. */
-  readonly files?: readonly SnapshotFile[];
+  /** The node's block files. Set only in the record of the pseudo-group FILES_GROUP. */
+  readonly files?: readonly BlockFile[];
 }
 
-export interface SnapshotFile {
+export interface BlockFile {
   readonly group: number;
   readonly name: string;
   /** The length of the file's valid part. `checksum` is that of the last block in this part. */

@@ -1,5 +1,5 @@
 /**
- * Consecutive entries as bytes, for snapshot files. This format is stable. It is close to that of
+ * Consecutive entries as bytes, for block files. This format is stable. It is close to that of
  * the store's records, so that a segment becomes a block without being decoded.
  *
  * | bytes | content |

@@ -1,4 +1,4 @@
-/** Copies a store into the blocks of a snapshot file, and estimates that work. */
+/** Copies a store into the blocks of a block file, and estimates that work. */
 import { madeProgress } from "#base/work/progress.ts";
 import type { EntryStore } from "./entry-store.ts";
 

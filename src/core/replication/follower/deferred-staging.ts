@@ -3,7 +3,7 @@
  * and stages it if there is a disk. Deferring this work is safe, because nothing relies on a
  * snapshot until it has replaced the follower's state.
  *
- * Without a snapshot file, the entries go into database rows in key order. If they were written in
+ * Without a block file, the entries go into database rows in key order. If they were written in
  * order of arrival, each entry would rewrite a different page of the database's index. That takes
  * five times the CPU time and thirty times the I/O.
  */
@@ -17,7 +17,7 @@ import type { Medium, UnstoredChanges } from "./changes.ts";
 export const INDEXING_STEP_BYTES = 16 * 1024;
 /** The cost of indexing one entry, in bytes staged in rows. Used only to estimate the time left. */
 const INDEXING_ENTRY_BYTES = 48;
-/** The cost of writing one byte of a snapshot file, relative to staging one byte in rows. */
+/** The cost of writing one byte of a block file, relative to staging one byte in rows. */
 export const BLOCK_COST = 1 / 8;
 
 export class DeferredStaging {

@@ -476,7 +476,7 @@ export class Node {
   }
 
   /**
-   * Moves a small store from its snapshot files into rows, and returns `storedReplicas`. Call it
+   * Moves a small store from its block files into rows, and returns `storedReplicas`. Call it
    * after `close`.
    */
   finishStoring(): Map<number, Replica> {

@@ -1,8 +1,8 @@
 /**
- * Writes the rows of the groups that have a snapshot file, one group at a time, and then releases
+ * Writes the rows of the groups that have a block file, one group at a time, and then releases
  * the file; see follower/BULK.md.
  */
-import { type SnapshotFiles, StorageError } from "../../contracts/interfaces/storage.ts";
+import { type BlockFiles, StorageError } from "../../contracts/interfaces/storage.ts";
 import type { Entry } from "../../entries/formats/entry.ts";
 import { entrySizeOf } from "../../entries/formats/packed-entry.ts";
 import { ENTRY_BYTES } from "../../entries/indexed-store.ts";
@@ -26,7 +26,7 @@ interface Source extends Pick<Group, "replica" | "isStored" | "afterCommit"> {
 
 interface RowWriterParts extends Pick<Environment, "clock" | "logger"> {
   readonly settings: Pick<GroupSettings, "catchUpBytes">;
-  readonly files: SnapshotFiles;
+  readonly files: BlockFiles;
   readonly groups: ReadonlyMap<number, Source>;
 }
 
@@ -40,7 +40,7 @@ export class RowWriter {
   }
 
   /**
-   * Starts on the next group that has a snapshot file, unless one is in progress. Called
+   * Starts on the next group that has a block file, unless one is in progress. Called
    * periodically.
    */
   startNext(): void {

@@ -82,7 +82,7 @@ export class DiskRoom implements DiskPressure, Participant {
   get status(): DiskRoomStatus | undefined {
     const use = this.#use;
     if (use === undefined || !Number.isFinite(use.freeBytes)) return undefined;
-    // Count the commit log and the snapshot files by their sizes, not by the rows that they will
+    // Count the commit log and the block files by their sizes, not by the rows that they will
     // become. The estimate of those rows is far too high for hot keys.
     return {
       roomBytes: growthLeft({ ...use, uncheckpointedBytes: 0, owedBytes: 0 }),

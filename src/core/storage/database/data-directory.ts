@@ -38,16 +38,16 @@ import { refuseBrokenLink, refuseLinkedDatabase } from "../disk/symbolic-links.t
 import { createTables, NODE_SCHEMA, type Schema } from "../formats/schema.ts";
 import { removeWal } from "./wal.ts";
 
-export const SNAPSHOT_PREFIX = "kvnode.snapshot-";
-/** Matches exactly the names that a node gives its snapshots. Other files may be an operator's. */
-const SNAPSHOT_NAME = /^kvnode\.snapshot-(image-)?[1-9]\d*$/;
+export const BLOCK_FILE_PREFIX = "kvnode.snapshot-";
+/** Exactly the names that a node gives block files and images. Others may be an operator's. */
+const BLOCK_FILE_NAME = /^kvnode\.snapshot-(image-)?[1-9]\d*$/;
 const OWN_NAME = /^kvnode\.((db(\.new)?|lock)(-wal|-shm|-journal)?|log-[01]|image|torn)$/;
 /** Also matches the files that a node leaves for its operator, and no longer uses. */
 const DATA_NAME = /^(kvnode\.(db|lock|log-|image|torn|snapshot-|milestone-)|lost-writes-)/;
 
-export function snapshotsIn(directory: string): string[] {
+export function blockFilesIn(directory: string): string[] {
   const names = tolerating(MISSING, () => readdirSync(directory)) ?? [];
-  return names.flatMap((name) => (SNAPSHOT_NAME.test(name) ? join(directory, name) : []));
+  return names.flatMap((name) => (BLOCK_FILE_NAME.test(name) ? join(directory, name) : []));
 }
 
 /** The paths of a database's commit log files (see commit-log.ts). */
@@ -87,7 +87,7 @@ export function readPart(path: string, { position = 0, length = 0 }): Buffer {
 export function storedBytes(directory: string): number {
   const path = join(directory, DATABASE_FILE);
   const measure = () => {
-    const files = [path, `${path}-wal`, ...logPathsOf(path), ...snapshotsIn(directory)];
+    const files = [path, `${path}-wal`, ...logPathsOf(path), ...blockFilesIn(directory)];
     return files.reduce((sum, file) => sum + (statIfPresent(file)?.size ?? 0), 0);
   };
   return despiteFailingDisk(measure) ?? 0;
@@ -126,7 +126,7 @@ export function openDataDirectory(
 }
 
 function isOwn(name: string): boolean {
-  return OWN_NAME.test(name) || SNAPSHOT_NAME.test(name);
+  return OWN_NAME.test(name) || BLOCK_FILE_NAME.test(name);
 }
 
 /**
@@ -180,7 +180,7 @@ function checkFile(path: string, schema: Schema): void {
 /** A WAL or log without a database means that the database was lost. They are useless alone. */
 function checkNoRemains(path: string, schema: Schema): void {
   const candidates = [`${path}-wal`, `${path}-journal`, ...logPathsOf(path)];
-  const remains = candidates.find(isPresent) ?? snapshotsIn(dirname(path))[0];
+  const remains = candidates.find(isPresent) ?? blockFilesIn(dirname(path))[0];
   if (remains === undefined) return;
   const problem = `${remains} exists, but ${path} is missing`;
   throw damageError("mismatch", problem, { advice: schema.recoveryAdvice });

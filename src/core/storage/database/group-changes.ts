@@ -55,7 +55,7 @@ export function applyToTables(change: GroupChange, connected: Connected): void {
   for (const file of record?.files ?? []) sides.keepRemovals(file.group);
 }
 
-/** Removes a key from a group's live state, which includes its snapshot file. */
+/** Removes a key from a group's live state, which includes its block file. */
 export function removeRow({ sides, tables }: Connected, group: number, key: string): void {
   tables.writer.remove(sides.current(group), key);
   const removed = sides.knownRemoved(group);

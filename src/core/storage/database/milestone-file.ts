@@ -1,7 +1,7 @@
 /**
- * Finds a database that is later than its directory, as in a snapshot of hard links. Such a
- * snapshot shares the contents of the files with the node, but has its own names. So the name of an
- * empty file counts the node's *milestones*, such as clean stops, and the database repeats that.
+ * Finds a database that is later than its directory, as in a hard-link copy. Such a copy shares the
+ * contents of the files with the node, but has its own names. So the name of an empty file counts
+ * the node's *milestones*, such as clean stops, and the database repeats that.
  *
  * The invariant: a name is durable before the database records it. No crash can therefore leave the
  * database ahead.

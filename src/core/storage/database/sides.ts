@@ -1,7 +1,7 @@
 /**
  * A *side* is a numbered set of rows in the `entries` table. This tracks which side holds each
  * group's live (`current`) state, staged (`incoming`) snapshot, and the keys `removed` from its
- * snapshot file; see schema.ts. A rollback also discards the changes made here.
+ * block file; see schema.ts. A rollback also discards the changes made here.
  */
 
 import type { Database, Statement } from "bun:sqlite";
@@ -64,7 +64,7 @@ export class Sides {
     return this.#now().groups.get(group)?.current;
   }
 
-  /** The side of the group's removed keys, or undefined if it has no snapshot file. */
+  /** The side of the group's removed keys, or undefined if it has no block file. */
   knownRemoved(group: number): number | undefined {
     return this.#now().groups.get(group)?.removed;
   }
@@ -105,7 +105,7 @@ export class Sides {
     this.#renew(group, "removed");
   }
 
-  /** Drops the group's rows and removed keys, which a new snapshot file replaces. */
+  /** Drops the group's rows and removed keys, which a new block file replaces. */
   clear(group: number): void {
     this.#renew(group, "current");
     this.#renew(group, "removed");

@@ -97,7 +97,7 @@ export class FilesInUse {
     return this.#files.getOrInsertComputed(path, () => new FileInUse(path, this.#isWatching));
   }
 
-  /** A snapshot of hard links has the same files, so only the directory shows such a restore. */
+  /** A hard-link copy has the same files, so only the directory shows such a restore. */
   watchDirectoryOf(path: string): void {
     this.watch(dirname(path));
   }

@@ -1,5 +1,5 @@
 /** A group record as the JSON text of a node file, where some fields have other names. */
-import type { GroupRecord, SnapshotFile } from "../../contracts/protocol/group-record.ts";
+import type { BlockFile, GroupRecord } from "../../contracts/protocol/group-record.ts";
 
 /** Maps a field's name in the code to its name in the file, which is part of the file format. */
 const STORED_NAMES = new Map([
@@ -32,7 +32,7 @@ function renameFields(value: unknown, names: ReadonlyMap<string, string>): unkno
   return renamed;
 }
 
-/** The snapshot files that a stored record of FILES_GROUP names. */
-export function filesIn(text: string | undefined): readonly SnapshotFile[] {
+/** The block files that a stored record of FILES_GROUP names. */
+export function filesIn(text: string | undefined): readonly BlockFile[] {
   return (text && recordFromJson(text).files) || [];
 }

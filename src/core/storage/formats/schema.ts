@@ -6,7 +6,7 @@
  * `sides`: a side is one numbered set of a group's entries. `current` is the live state that the
  * group record describes, `incoming` is a snapshot being staged, and `dropped` is garbage that
  * compaction deletes. Switching to a snapshot of a million keys therefore changes two rows.
- * `removed` has the keys that were removed since the group has had a snapshot file.
+ * `removed` has the keys that were removed since the group has had a block file.
  *
  * `entries`: it has rowids, which keeps large values out of the B-tree of the keys. The epoch is
  * a double, as it is in memory.

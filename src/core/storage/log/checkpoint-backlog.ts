@@ -3,7 +3,7 @@
  *
  * Small entries are packed, as in a replica. As objects they would take three times the memory,
  * and live long enough that only a full garbage collection frees them. A span that will probably go
- * into snapshot files is kept as raw records instead, which are packed only if rows are needed.
+ * into block files is kept as raw records instead, which are packed only if rows are needed.
  */
 import { runAtOnce } from "#base/scheduling/time-slice.ts";
 import type { SpanChanges } from "../../contracts/interfaces/file-checkpoint.ts";
@@ -86,7 +86,7 @@ export class CheckpointBacklog {
     return new CheckpointBacklog(this.#raw?.next() ?? new RawRecords());
   }
 
-  /** Frees the memory of a span that went into snapshot files. */
+  /** Frees the memory of a span that went into block files. */
   free(): void {
     this.#raw?.free();
   }

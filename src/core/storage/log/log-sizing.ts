@@ -49,7 +49,7 @@ const NO_LOG: LogUse = { fileBytes: 0, loggedBytes: 0, recordBytes: 0 };
 export class LogSizing {
   /** The upper limit of `spanBytesMax` and `urgentBytesMax`. 0 disables the log. */
   readonly spanBytesLimit: number;
-  /** Takes the place of `spanBytesLimit` while spans go into snapshot files. */
+  /** Takes the place of `spanBytesLimit` while spans go into block files. */
   readonly #fileSpanBytesLimit: number;
   readonly #databasePath: string;
   /** The size of a span on a disk with enough space. */
@@ -84,7 +84,7 @@ export class LogSizing {
   }
 
   /**
-   * Sets the span size for a database, or for snapshot files, of this size. A larger span makes
+   * Sets the span size for a database, or for block files, of this size. A larger span makes
    * checkpoints cheaper, because more rows share a page or are overwritten first. A smaller span
    * makes crash recovery and shutdown faster.
    */

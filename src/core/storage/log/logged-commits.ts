@@ -134,7 +134,7 @@ export class LoggedCommits {
     return this.#connected.tables;
   }
 
-  /** Whether a span is going into snapshot files, or the current one probably will. */
+  /** Whether a span is going into block files, or the current one probably will. */
   get usesFiles(): boolean {
     return this.#backlogs.some(({ isRaw }) => isRaw) || this.#checkpointing?.files !== undefined;
   }

@@ -3,7 +3,7 @@
  *
  * Progress is recorded only when the checkpoint is complete; after a crash the span is replayed
  * from the log, which is idempotent. Rows that the current span also has are skipped. A checkpoint
- * into snapshot files writes no rows; see ../FILE-CHECKPOINTS.md.
+ * into block files writes no rows; see ../FILE-CHECKPOINTS.md.
  */
 
 import { invariant } from "#base/invariant.ts";
@@ -23,7 +23,7 @@ import type { CommitLog } from "./commit-log.ts";
 
 /** A checkpoint should finish by the time the current span is this full. */
 const DONE_AT = 0.875;
-/** The same for writing snapshot files, which leaves time for their syncs. */
+/** The same for writing block files, which leaves time for their syncs. */
 const FILES_DONE_AT = 0.625;
 /**
  * Each commit owes checkpoint work in proportion to its size. To catch up after a large record, a

@@ -8,7 +8,7 @@ import { dirname } from "node:path";
 import { crc32 } from "node:zlib";
 import { FILES_GROUP } from "../../contracts/interfaces/storage.ts";
 import { hasOutrunReading, NEW_ORIGIN_MS } from "../../contracts/protocol/clock-reading.ts";
-import type { GroupRecord, SnapshotFile } from "../../contracts/protocol/group-record.ts";
+import type { BlockFile, GroupRecord } from "../../contracts/protocol/group-record.ts";
 import { isMemberKey } from "../../entries/collections/member-entry.ts";
 import { formatMetadata, parseMetadata } from "../../entries/collections/metadata.ts";
 import { PackedMembers, packedText } from "../../entries/collections/packed-members.ts";
@@ -17,10 +17,10 @@ import { compareVersions } from "../../entries/formats/version.ts";
 import { METADATA_KEY, metadataOf, metadataToValue } from "../../entries/group/group-metadata.ts";
 import { QUORUM_KEY, quorumOf } from "../../entries/group/quorum-entry.ts";
 import { isInternal } from "../../entries/keys/internal-keys.ts";
+import { blockDirectory } from "../block-files/block-directory.ts";
+import { readBlockFile } from "../block-files/file-format.ts";
 import { DamagedRow } from "../disk/disk-error.ts";
 import { recordFromJson, recordToJson } from "../formats/record-json.ts";
-import { readSnapshotFile } from "../snapshots/file-format.ts";
-import { snapshotDirectory } from "../snapshots/snapshot-directory.ts";
 import { bytesOf, type OldFile, portionsOf, STEP_BYTES, type Steps } from "./steps.ts";
 
 /** The only group of a single node. */
@@ -52,10 +52,10 @@ export function* measuringShift(file: OldFile, { savedOriginMs }: OldClock): Ste
   return Math.max(0, originMs - NEW_ORIGIN_MS);
 }
 
-/** Looks up some keys in the snapshot file and in the rows, which override it. */
+/** Looks up some keys in the block file and in the rows, which override it. */
 function* finding(file: OldFile, keys: readonly string[]): Steps<Map<string, Entry>> {
   const found = new Map<string, Entry>();
-  for (const portion of portionsOf(snapshotEntriesOf(file))) {
+  for (const portion of portionsOf(blockFileEntriesOf(file))) {
     for (const entry of portion.filter(({ key }) => keys.includes(key))) {
       if (compareVersions(entry, found.get(entry.key) ?? entry) >= 0) found.set(entry.key, entry);
     }
@@ -69,13 +69,13 @@ function* finding(file: OldFile, keys: readonly string[]): Steps<Map<string, Ent
 }
 
 /**
- * Replaces the snapshot file with rows, because a file's times can't be changed. The result is
+ * Replaces the block file with rows, because a file's times can't be changed. The result is
  * staged, so an interruption leaves the old state.
  */
-export function* mergingSnapshot(file: OldFile): Steps {
+export function* mergingBlockFile(file: OldFile): Steps {
   const { database, tables, sides } = file;
-  const snapshot = snapshotOf(file);
-  if (snapshot === undefined) return;
+  const blockFile = blockFileOf(file);
+  if (blockFile === undefined) return;
   // An earlier attempt may have left staged rows, whose room this one needs.
   for (; sides.dirty; yield) tables.transaction(() => sides.sweep(1_000), { synced: false });
   function* staging(entries: Iterable<Entry>, stage: (side: number, entry: Entry) => void): Steps {
@@ -88,7 +88,7 @@ export function* mergingSnapshot(file: OldFile): Steps {
     }
   }
   const { rows } = tables;
-  yield* staging(snapshotEntriesOf(file), (side, entry) =>
+  yield* staging(blockFileEntriesOf(file), (side, entry) =>
     entry.epoch === 0 ? rows.remove(side, entry.key) : rows.putUnlessNewer(side, entry.key, entry),
   );
   const overriding = rows.entries(sides.knownCurrent(GROUP) ?? -1);
@@ -98,7 +98,7 @@ export function* mergingSnapshot(file: OldFile): Steps {
     database.run("DELETE FROM groups WHERE group_id = ?", [FILES_GROUP]);
   };
   tables.transaction(adopt, { synced: true });
-  snapshotDirectory(dirname(database.filename)).remove(snapshot.name);
+  blockDirectory(dirname(database.filename)).remove(blockFile.name);
 }
 
 /** Notes, within the current transaction, that all rows lack this shift. */
@@ -194,12 +194,12 @@ function recordIn({ tables }: OldFile, group: number): GroupRecord | undefined {
   return text === undefined ? undefined : recordFromJson(text);
 }
 
-function snapshotOf(file: OldFile): SnapshotFile | undefined {
+function blockFileOf(file: OldFile): BlockFile | undefined {
   return recordIn(file, FILES_GROUP)?.files?.[0];
 }
 
-function snapshotEntriesOf(file: OldFile): Iterable<Entry> {
-  const snapshot = snapshotOf(file);
-  const directory = snapshotDirectory(dirname(file.database.filename));
-  return snapshot === undefined ? [] : readSnapshotFile(snapshot, directory);
+function blockFileEntriesOf(file: OldFile): Iterable<Entry> {
+  const blockFile = blockFileOf(file);
+  const directory = blockDirectory(dirname(file.database.filename));
+  return blockFile === undefined ? [] : readBlockFile(blockFile, directory);
 }

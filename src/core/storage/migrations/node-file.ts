@@ -4,6 +4,8 @@ import { dirname } from "node:path";
 import { roundBytes } from "#base/text/bytes.ts";
 import { ROW_SPACE, reserveFor } from "../../contracts/interfaces/disk-space.ts";
 import { FILES_GROUP } from "../../contracts/interfaces/storage.ts";
+import { blockDirectory } from "../block-files/block-directory.ts";
+import { readBlockFile } from "../block-files/file-format.ts";
 import { readPart, removeImage, storedBytes } from "../database/data-directory.ts";
 import { closeUnchanged, type DatabaseOptions, openDatabase } from "../database/database.ts";
 import { Sides } from "../database/sides.ts";
@@ -13,12 +15,10 @@ import { filesIn } from "../formats/record-json.ts";
 import { NODE_SCHEMA, SIDES_TABLE, setVersion, versionOf } from "../formats/schema.ts";
 import { LogSizing } from "../log/log-sizing.ts";
 import { Replay } from "../log/replay.ts";
-import { readSnapshotFile } from "../snapshots/file-format.ts";
-import { snapshotDirectory } from "../snapshots/snapshot-directory.ts";
 import {
   beginShift,
   measuringShift,
-  mergingSnapshot,
+  mergingBlockFile,
   type OldClock,
   shifting,
 } from "./clock-origin.ts";
@@ -95,9 +95,9 @@ function* verifying(
 ): Steps<number> {
   const { database, tables, sides } = file;
   yield* replay.reading(isSingle && hasBodies(database), readSealedEntry);
-  const directory = snapshotDirectory(dirname(database.filename));
-  for (const snapshot of filesIn(replay.recordOf(FILES_GROUP))) {
-    yield* portionsOf(readSnapshotFile(snapshot, directory)).map(bytesOf);
+  const directory = blockDirectory(dirname(database.filename));
+  for (const blockFile of filesIn(replay.recordOf(FILES_GROUP))) {
+    yield* portionsOf(readBlockFile(blockFile, directory)).map(bytesOf);
   }
   yield* tables.records().map(({ text }) => text.length);
   if (hasBodies(database)) {
@@ -113,7 +113,7 @@ function* converting(file: OldFile, replay: Replay, { unixClock }: MigrationOpti
   if (hasSealedRows(database)) yield* unsealing(file);
   yield* replay.writing();
   const shiftMs = unixClock === undefined ? 0 : yield* measuringShift(file, unixClock);
-  if (shiftMs > 0) yield* mergingSnapshot(file);
+  if (shiftMs > 0) yield* mergingBlockFile(file);
   const leaveOldFormat = () => {
     database.run("DROP TABLE IF EXISTS sealed_entries");
     database.run(`ALTER TABLE sides RENAME TO old_sides; ${SIDES_TABLE}`);
@@ -127,7 +127,7 @@ function* converting(file: OldFile, replay: Replay, { unixClock }: MigrationOpti
 
 function noRoom(path: string, growthBytes: number, cause: unknown): DiskFull {
   const bytes = storedBytes(dirname(path));
-  // The log and the snapshot files may become rows.
+  // The log and the block files may become rows.
   const rowBytes = ROW_SPACE * (bytes - statSync(path).size);
   const needed = roundBytes(growthBytes + rowBytes + reserveFor(bytes));
   return new NoRoomToMigrate(

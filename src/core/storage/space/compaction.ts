@@ -30,7 +30,7 @@ const LIMITS: CompactionLimits = { keptBytes: MIB, gainBytes: 2 * MIB };
 /** A node is quiet if it has logged less than this since the last pass. */
 const QUIET_BYTES = 64 * 1024;
 /**
- * A node is calm after this many quiet passes in a row. It then leaves snapshot files for rows,
+ * A node is calm after this many quiet passes in a row. It then leaves block files for rows,
  * which is too much work for each short pause of the load.
  */
 const CALM_PASSES = 15;
@@ -115,7 +115,7 @@ export class Compaction {
     const usedBytes = bytes - freeBytes;
     const exceeds = (packedBytes: number, factor: number) =>
       bytes >= factor * packedBytes && bytes - packedBytes >= this.#limits.gainBytes;
-    // Snapshot files have replaced all rows, and deleting those one by one would cost far more.
+    // Block files have replaced all rows, and deleting those one by one would cost far more.
     const hasNoRows = sides.dirty && sides.kept.every((side) => tables.rows.isEmpty(side));
     if (hasNoRows && this.#parts.logged.usesFiles && exceeds(0, OVERSIZED)) return 0;
     // Scattered deletes leave pages half empty rather than free, which only `liveBytes` reveals.

@@ -1,29 +1,29 @@
-/** Adds the snapshot files to the readings of a disk; see ../SPACE.md. */
+/** Adds the block files to the readings of a disk; see ../SPACE.md. */
 import { costOf, type DiskSpace, ROW_SPACE } from "../../contracts/interfaces/disk-space.ts";
-import type { SnapshotFile } from "../../contracts/protocol/group-record.ts";
+import type { BlockFile } from "../../contracts/protocol/group-record.ts";
 import type { Entry } from "../../entries/formats/entry.ts";
 import { entrySizeOf } from "../../entries/formats/packed-entry.ts";
 
 export class FileSpace implements DiskSpace {
   readonly #rows: DiskSpace;
-  readonly #adopted: () => Iterable<SnapshotFile>;
+  readonly #adopted: () => Iterable<BlockFile>;
   /**
    * The bytes of each file that are not in rows yet. Only a file that a checkpoint has written
    * counts, because the disk had that room then. For any other, this upper bound could refuse
    * writes on a disk that is large enough.
    */
-  readonly #unmerged = new WeakMap<SnapshotFile, number>();
+  readonly #unmerged = new WeakMap<BlockFile, number>();
 
-  constructor(rows: DiskSpace, adopted: () => Iterable<SnapshotFile>) {
+  constructor(rows: DiskSpace, adopted: () => Iterable<BlockFile>) {
     this.#rows = rows;
     this.#adopted = adopted;
   }
 
-  keepRoomFor(file: SnapshotFile): void {
+  keepRoomFor(file: BlockFile): void {
     this.#unmerged.set(file, file.bytes);
   }
 
-  noteMerged(file: SnapshotFile, entries: readonly Entry[]): void {
+  noteMerged(file: BlockFile, entries: readonly Entry[]): void {
     const bytes = entries.reduce((sum, entry) => sum + entrySizeOf(entry), 0);
     const left = (this.#unmerged.get(file) ?? 0) - costOf(entries.length, bytes).logBytes;
     this.#unmerged.set(file, Math.max(0, left));
@@ -31,12 +31,12 @@ export class FileSpace implements DiskSpace {
 
   measure() {
     const use = this.#rows.measure();
-    let [snapshotBytes, owedBytes] = [0, 0];
+    let [blockFileBytes, owedBytes] = [0, 0];
     for (const file of this.#adopted()) {
-      snapshotBytes += file.bytes;
+      blockFileBytes += file.bytes;
       owedBytes += ROW_SPACE * (this.#unmerged.get(file) ?? 0);
     }
-    return use && { ...use, snapshotBytes, owedBytes };
+    return use && { ...use, blockFileBytes, owedBytes };
   }
 
   settling(): Generator<undefined> {

@@ -1,6 +1,6 @@
 /**
  * Gives the database and its WAL their own inodes if they have other names, as after `cp -al`. The
- * node writes both in place, and would otherwise change the operator's snapshot. It never changes
+ * node writes both in place, and would otherwise change the operator's copy. It never changes
  * the contents of the other files that it finds at a start.
  */
 import { closeSync, openSync, readSync, renameSync } from "node:fs";
@@ -41,7 +41,7 @@ export function* unsharing(path: string, logger?: Pick<Logger, "warn">): Generat
     if (!hasCode(error, NO_ROOM)) throw error;
   }
   const problem = `${path} has a hard link elsewhere, and its disk has no room for a separate copy`;
-  // Without a milestone, nothing would show later that the snapshot has changed.
+  // Without a milestone, nothing would show later that the copy has changed.
   if (milestonesIn(directory).length === 0) {
     const needed = roundBytes(Math.max(bytes, lackingBytes));
     throw new DiskFull(`${problem}; free ${needed}, or move that link to another disk.`);

@@ -6,24 +6,24 @@
 import { dirname } from "node:path";
 import { isPresent, removeIfPossible, tolerating, UNREADABLE } from "#base/tolerate.ts";
 import { FILES_GROUP } from "../../contracts/interfaces/storage.ts";
-import { imagePathOf, snapshotsIn, unfinishedPathOf } from "../database/data-directory.ts";
+import { blockDirectory, blockFilePathOf } from "../block-files/block-directory.ts";
+import { checkLengths } from "../block-files/file-format.ts";
+import { blockFilesIn, imagePathOf, unfinishedPathOf } from "../database/data-directory.ts";
 import { openDatabase } from "../database/database.ts";
 import { Tables } from "../database/tables.ts";
 import { despiteFailingDisk } from "../disk/disk-error.ts";
 import { filesIn } from "../formats/record-json.ts";
 import { readLog } from "../log/read-log.ts";
-import { checkLengths } from "../snapshots/file-format.ts";
-import { snapshotDirectory, snapshotPathOf } from "../snapshots/snapshot-directory.ts";
-import { asidePathsOf, hasStrayFiles, straySnapshots } from "./stray-files.ts";
+import { asidePathsOf, hasStrayFiles, strayBlockFiles } from "./stray-files.ts";
 
 /**
  * Removes temporary files if the disk is nearly full. The directory must be locked. If the data
- * can't be read, no snapshot file is removed, and the rest of the start reports the reason.
+ * can't be read, no block file is removed, and the rest of the start reports the reason.
  */
 export function removeLeftovers(databasePath: string): void {
   if (!tolerating(UNREADABLE, () => isPresent(databasePath))) return;
-  if (snapshotDirectory(dirname(databasePath)).spareBytes() > 0) return;
-  const unnamed = despiteFailingDisk(() => unnamedSnapshots(databasePath)) ?? [];
+  if (blockDirectory(dirname(databasePath)).spareBytes() > 0) return;
+  const unnamed = despiteFailingDisk(() => unnamedBlockFiles(databasePath)) ?? [];
   const temporary = [imagePathOf(databasePath), unfinishedPathOf(databasePath)];
   for (const path of [...temporary, ...asidePathsOf(databasePath), ...unnamed]) {
     // Not in the background, because the next write needs the room.
@@ -32,14 +32,14 @@ export function removeLeftovers(databasePath: string): void {
 }
 
 /**
- * Returns the snapshot files that the database does not name. Throws if the database, its log and
+ * Returns the block files that the database does not name. Throws if the database, its log and
  * the named files do not match.
  */
-function unnamedSnapshots(databasePath: string): string[] {
+function unnamedBlockFiles(databasePath: string): string[] {
   const directory = dirname(databasePath);
-  const paths = snapshotsIn(directory);
+  const paths = blockFilesIn(directory);
   if (paths.length === 0 || hasStrayFiles(databasePath)) return [];
-  if (straySnapshots(databasePath).length > 0) return [];
+  if (strayBlockFiles(databasePath).length > 0) return [];
   using database = openDatabase(databasePath, { checked: true });
   const tables = new Tables(database);
   // A commit that adopts a snapshot bypasses the log, so the tables already name every file that
@@ -51,7 +51,7 @@ function unnamedSnapshots(databasePath: string): string[] {
     const change = changes.find(({ group }) => group === FILES_GROUP);
     if (change !== undefined) latest = filesIn(change.record);
   }
-  checkLengths(latest, snapshotDirectory(directory));
-  const kept = named.map(({ name }) => snapshotPathOf(directory, name));
+  checkLengths(latest, blockDirectory(directory));
+  const kept = named.map(({ name }) => blockFilePathOf(directory, name));
   return paths.filter((path) => !kept.includes(path));
 }

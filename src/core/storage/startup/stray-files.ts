@@ -12,10 +12,12 @@ import { attempt } from "#base/attempt.ts";
 import { FLUSHES_DRIVE, syncDirectory } from "#base/files/drive.ts";
 import { isPresent, statIfPresent } from "#base/tolerate.ts";
 import { FILES_GROUP } from "../../contracts/interfaces/storage.ts";
-import type { SnapshotFile } from "../../contracts/protocol/group-record.ts";
+import type { BlockFile } from "../../contracts/protocol/group-record.ts";
 import type { Entry } from "../../entries/formats/entry.ts";
 import { QUORUM_KEY, quorumOf } from "../../entries/group/quorum-entry.ts";
-import { logPathsOf, readPart, snapshotsIn } from "../database/data-directory.ts";
+import { blockDirectory, blockFilePathOf } from "../block-files/block-directory.ts";
+import { checkLengths, readBlockFile } from "../block-files/file-format.ts";
+import { blockFilesIn, logPathsOf, readPart } from "../database/data-directory.ts";
 import type { DirectoryOptions } from "../database/database.ts";
 import { EntryTable } from "../database/entry-table.ts";
 import { walOf } from "../database/wal.ts";
@@ -27,8 +29,6 @@ import { readPragma } from "../formats/schema.ts";
 import { hasTable, NO_STAMP, readStamp, type Stamp, stampInPage } from "../formats/stamp.ts";
 import { stampedSalts } from "../log/read-log.ts";
 import { hasBodies } from "../migrations/sealed-rows.ts";
-import { checkLengths, readSnapshotFile } from "../snapshots/file-format.ts";
-import { snapshotDirectory, snapshotPathOf } from "../snapshots/snapshot-directory.ts";
 
 /**
  * The files that a running node has beside its database. The WAL is moved last, so that after an
@@ -57,7 +57,7 @@ export function setStrayFilesAside(
     throw damageError("mismatch", problem, { advice });
   }
   if (onStrayFiles === undefined) return;
-  const files = [...straySnapshots(path, hasLogs), ...logs];
+  const files = [...strayBlockFiles(path, hasLogs), ...logs];
   if (files.length === 0) return;
   for (const file of files) renameSync(file, asideOf(file));
   syncDirectory(dirname(path));
@@ -65,23 +65,23 @@ export function setStrayFilesAside(
 }
 
 /**
- * Returns the snapshot files of a database that this one has replaced. They may be the only copy of
+ * Returns the block files of a database that this one has replaced. They may be the only copy of
  * its data. A single node leaves an unnamed file of its own only in a crash, which also leaves a
  * WAL or a log. A member may have been stopped while it received one.
  */
-export function straySnapshots(path: string, hasStrayLogs = false): string[] {
+export function strayBlockFiles(path: string, hasStrayLogs = false): string[] {
   const directory = dirname(path);
-  const paths = snapshotsIn(directory);
+  const paths = blockFilesIn(directory);
   if (paths.length === 0 || (!hasStrayLogs && statIfPresent(walOf(path))?.size)) return [];
   function unnamed(database: Database): string[] {
     if (needsLog(database) || !hasTable(database, "groups")) return [];
     const files = namedFiles(database);
-    checkLengths(files, snapshotDirectory(directory));
-    const named = files.map(({ name }) => snapshotPathOf(directory, name));
+    checkLengths(files, blockDirectory(directory));
+    const named = files.map(({ name }) => blockFilePathOf(directory, name));
     const others = paths.filter((each) => !named.includes(each));
     return others.length === 0 || hasPeers(database, directory) ? [] : others;
   }
-  // The rest of the start refuses a damaged database, before it removes any snapshot file.
+  // The rest of the start refuses a damaged database, before it removes any block file.
   return unlessDamaged(path, () => withoutWal(path, unnamed)) ?? [];
 }
 
@@ -188,7 +188,7 @@ function needsLog(database: Database): boolean {
  */
 function hasPeers(database: Database, directory: string): boolean {
   if (!hasTable(database, "groups")) return false;
-  // A group whose entries went straight into a snapshot file has no current side.
+  // A group whose entries went straight into a block file has no current side.
   const sql = `SELECT record, iif(state = 'current', side, -1)
     FROM groups JOIN sides USING (group_id) WHERE state IN ('current', 'removed') ORDER BY state`;
   const [row] = database.query(sql).values() as [record: string, side: number][];
@@ -200,17 +200,17 @@ function hasPeers(database: Database, directory: string): boolean {
   return group !== undefined && group.members.length > 1;
 }
 
-/** Looks in the rows, and then in the snapshot file, which they override. */
+/** Looks in the rows, and then in the block file, which they override. */
 function quorumEntry(database: Database, side: number, directory: string): Entry | undefined {
   // The quorum entry has the lowest key.
   const [first] = new EntryTable(database).page(side, null, 1);
   if (first?.key === QUORUM_KEY) return first;
   const [file] = namedFiles(database);
   if (file === undefined) return undefined;
-  return readSnapshotFile(file, snapshotDirectory(directory)).find(({ key }) => key === QUORUM_KEY);
+  return readBlockFile(file, blockDirectory(directory)).find(({ key }) => key === QUORUM_KEY);
 }
 
-function namedFiles(database: Database): readonly SnapshotFile[] {
+function namedFiles(database: Database): readonly BlockFile[] {
   const sql = "SELECT record FROM groups WHERE group_id = ?";
   const [row] = database.query(sql).values(FILES_GROUP) as [record: string][];
   return filesIn(row?.[0]);

@@ -83,7 +83,7 @@ export interface RedisFiles {
 
 /**
  * The free disk space that a migration from Redis needs. It assumes the worst case: the first save
- * begins while the load's snapshot file is still being turned into database rows.
+ * begins while the load's block file is still being turned into database rows.
  */
 export function diskFor({ fileBytes, rowBytes, plainBytes }: DiskSizes, redis: RedisFiles): number {
   const ownBytes = fileBytes + rowBytes + reserveFor(rowBytes) + WORKING_BYTES;

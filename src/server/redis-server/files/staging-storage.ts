@@ -1,5 +1,5 @@
 /**
- * Stores the entries of a load in a snapshot file, which is much faster than writing database rows.
+ * Stores the entries of a load in a block file, which is much faster than writing database rows.
  * The node writes the rows later, as after a bulk transfer (core/replication/follower/BULK.md).
  */
 import type { GroupChange, Storage } from "#core/contracts/interfaces/storage.ts";
@@ -13,11 +13,11 @@ const APPEND_BYTES = 4 * 1024 * 1024;
 
 export class StagingStorage {
   target: Storage = createMemoryStorage();
-  /** The encoded entries that are not in the snapshot file yet. Undefined except during a load. */
+  /** The encoded entries that are not in the block file yet. Undefined except during a load. */
   #blocks: Uint8Array[] | undefined;
 
   /**
-   * Starts a load. The snapshot file will replace all rows, so it begins with the few entries that
+   * Starts a load. The block file will replace all rows, so it begins with the few entries that
    * the group already has.
    */
   begin(replica: Replica): void {

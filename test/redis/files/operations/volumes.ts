@@ -21,7 +21,7 @@ export function holds(directory: string, name: Name): boolean {
   return existsSync(join(directory, name));
 }
 
-/** A running node may remove its snapshot file after `cp` has listed it. The copy must work too. */
+/** A running node may remove its block file after `cp` has listed it. The copy must work too. */
 export function copyVolume(directory: string, copy: string): void {
   try {
     runShell(`LC_ALL=C ${RESTORES["cp -p"](directory, ".")}`, copy);

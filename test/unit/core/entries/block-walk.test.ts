@@ -1,4 +1,4 @@
-/** The walk that copies a replica into a snapshot file while writes go on, and its estimate. */
+/** The walk that copies a replica into a block file while writes go on, and its estimate. */
 import { expect, test } from "bun:test";
 import { randomBelow } from "#base/random.ts";
 import type { Entry } from "#core/entries/formats/entry.ts";

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { crc32 } from "node:zlib";
 import type { GroupMessage } from "#core/contracts/protocol/messages.ts";
 import type { NodeSettings } from "#core/replication/options.ts";
-import { snapshotsIn } from "#core/storage/database/data-directory.ts";
+import { blockFilesIn } from "#core/storage/database/data-directory.ts";
 import { filesIn } from "#core/storage/disk/operator-file.ts";
 import type { KeptStorages } from "../../../support/in-process/kept-storages.ts";
 import { type Member, MemoryCluster } from "../../../support/in-process/memory-cluster.ts";
@@ -81,7 +81,7 @@ export class BulkGroup extends MemoryCluster {
   }
 
   filesOf({ settings }: Member): string[] {
-    return snapshotsIn(join(this.storages.root, settings.nodeId));
+    return blockFilesIn(join(this.storages.root, settings.nodeId));
   }
 
   /** Starts `late`, and holds its traffic once it has confirmed a part of an image. */

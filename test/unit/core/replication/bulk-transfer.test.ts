@@ -341,7 +341,7 @@ describe("an interrupted transfer", () => {
   });
 });
 
-describe("the snapshot file", () => {
+describe("the block file", () => {
   async function untilReleased(group: BulkGroup): Promise<void> {
     expect(group.filesOf(group.late)).toHaveLength(1);
     await group.untilHolds(() => group.filesOf(group.late).length === 0);

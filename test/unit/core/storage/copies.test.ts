@@ -14,7 +14,7 @@ import { SEED } from "../../../support/runner/seed.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../../support/runner/temporary-directory.ts";
 import { byTier } from "../../../support/runner/tier.ts";
 import { compact, EAGER, filesOf, hasLog, keptIn, query, refusalOf, remove } from "./node-files.ts";
-import { SnapshotNode } from "./snapshot-node.ts";
+import { NodeWithFiles } from "./node-with-files.ts";
 import { changeOf, entriesOf, type Kept, keptBy, StorageModel } from "./storage-model.ts";
 
 const newDirectory = temporaryDirectories(FAST_ROOT);
@@ -135,25 +135,22 @@ describe("an archive of a stopped node", () => {
     expect(pack(directory)).toEqual(files);
   });
 
-  test.each([1, 2])(
-    "is restored only by a node without peers (%d in a snapshot file)",
-    (length) => {
-      const members = Array.from({ length }, (_, slot) => {
-        return { slot, address: `http://n${slot}:1`, name: `n${slot}`, role: "voter" };
-      });
-      const former = { formerAddresses: [], formerNames: [], incarnationRecords: [] };
-      const membership = { revision: 1, members, nextSlot: length, defaultQuorum: true, ...former };
-      const value = JSON.stringify({ writes: 0, takeovers: 0, target: 0, membership });
-      const incoming = [...entriesOf("k", 9), { key: "", value, epoch: 1, sequence: 20 }];
-      const directory = unpack({});
-      const node = new SnapshotNode(directory);
-      node.commit(levelChange(7), { ...changeOf([]), incoming, inFile: true, adopt: true });
-      node.rows.close();
-      const archive = pack(directory);
-      const { damage } = start(unpack({ ...run({}, 10).killed[9], ...archive }));
-      expect(damage).toBe(length > 1 ? "mismatch" : undefined);
-    },
-  );
+  test.each([1, 2])("is restored only by a node without peers (%d in a block file)", (length) => {
+    const members = Array.from({ length }, (_, slot) => {
+      return { slot, address: `http://n${slot}:1`, name: `n${slot}`, role: "voter" };
+    });
+    const former = { formerAddresses: [], formerNames: [], incarnationRecords: [] };
+    const membership = { revision: 1, members, nextSlot: length, defaultQuorum: true, ...former };
+    const value = JSON.stringify({ writes: 0, takeovers: 0, target: 0, membership });
+    const incoming = [...entriesOf("k", 9), { key: "", value, epoch: 1, sequence: 20 }];
+    const directory = unpack({});
+    const node = new NodeWithFiles(directory);
+    node.commit(levelChange(7), { ...changeOf([]), incoming, inFile: true, adopt: true });
+    node.rows.close();
+    const archive = pack(directory);
+    const { damage } = start(unpack({ ...run({}, 10).killed[9], ...archive }));
+    expect(damage).toBe(length > 1 ? "mismatch" : undefined);
+  });
 
   test("replaces the data of a killed controller", () => {
     const directory = newDirectory();
@@ -250,15 +247,15 @@ describe("a flipped bit is no mismatch", () => {
     }
   });
 
-  test.if(hasLog())("in the record that releases a snapshot file", () => {
+  test.if(hasLog())("in the record that releases a block file", () => {
     const used = newDirectory();
-    using node = new SnapshotNode(used);
+    using node = new NodeWithFiles(used);
     node.commit(levelChange(7));
     node.commit({ ...changeOf([]), incoming: entriesOf("a", 20), inFile: true, adopt: true });
     const early = { ...pack(used), "kvnode.snapshot-1": undefined };
     node.writeRows(1_000);
     const load = (directory: string) => () => {
-      using started = new SnapshotNode(directory);
+      using started = new NodeWithFiles(directory);
       started.load();
     };
     expect(load(unpack(early))).toThrow(expect.objectContaining({ damage: "mismatch" }));
@@ -270,7 +267,7 @@ describe("a flipped bit is no mismatch", () => {
 
   test("and a torn record is forgotten at the next commit", () => {
     const directory = unpack(flipped(run({}, 2).killed[1] as Files, "kvnode.log-0", 60));
-    using node = new SnapshotNode(directory);
+    using node = new NodeWithFiles(directory);
     expect(existsSync(join(directory, "kvnode.torn"))).toBe(true);
     node.commit(changeOf([]));
     expect(existsSync(join(directory, "kvnode.torn"))).toBe(false);

@@ -204,7 +204,7 @@ describe.if(canEmulate)(
   },
 );
 
-describe.if(canEmulate)("with checkpoints into snapshot files", () => {
+describe.if(canEmulate)("with checkpoints into block files", () => {
   const KEYS = keysOf("k", 90);
   let volume: Disposable;
   beforeAll(() => {

@@ -1,5 +1,5 @@
 /**
- * When a span goes into snapshot files, and what an operator may do to them meanwhile.
+ * When a span goes into block files, and what an operator may do to them meanwhile.
  * power-cut.test.ts and deferred-syncs.test.ts have the crashes and failed syncs.
  */
 import { describe, expect, test } from "bun:test";
@@ -17,8 +17,8 @@ import {
 import { levelChange, StorageError } from "#core/contracts/interfaces/storage.ts";
 import type { Entry } from "#core/entries/formats/entry.ts";
 import { Replica } from "#core/entries/replica.ts";
-import { snapshotsIn } from "#core/storage/database/data-directory.ts";
-import { CheckpointChoice } from "#core/storage/snapshots/checkpoint-choice.ts";
+import { CheckpointChoice } from "#core/storage/block-files/checkpoint-choice.ts";
+import { blockFilesIn } from "#core/storage/database/data-directory.ts";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 import { RestartImage } from "#server/serving/restart-image.ts";
 import { SEED } from "../../../support/runner/seed.ts";
@@ -27,7 +27,7 @@ import { byTier } from "../../../support/runner/tier.ts";
 import { recordedLog } from "../../../support/stand-ins/recorded-log.ts";
 import { SyncThread } from "./emulated-disk/sync-thread.ts";
 import { compact, hasLog, query, refusalOf, remove } from "./node-files.ts";
-import { type FileChange, type NodeOptions, SnapshotNode } from "./snapshot-node.ts";
+import { type FileChange, type NodeOptions, NodeWithFiles } from "./node-with-files.ts";
 import { changeOf, type Kept, StorageModel } from "./storage-model.ts";
 import {
   ALWAYS_FILES,
@@ -93,14 +93,14 @@ class LoadedNode {
   readonly thread = new SyncThread();
   readonly watched = new WatchedCheckpoints();
   readonly model = new StorageModel();
-  readonly node: SnapshotNode;
+  readonly node: NodeWithFiles;
   freeBytes = 1_024 * MIB;
   readonly #volume = withFreeBytes(() => this.freeBytes);
   #sequence = 0;
 
   constructor(options: NodeOptions = ALWAYS_FILES) {
     const { directory, watched } = this;
-    this.node = new SnapshotNode(directory, { spanBytesMax: 6_000, watched, ...options });
+    this.node = new NodeWithFiles(directory, { spanBytesMax: 6_000, watched, ...options });
     this.commit(levelChange(7), changeOf(this.entries(60)));
   }
 
@@ -140,7 +140,7 @@ class LoadedNode {
   /** The file of the checkpoint in progress. */
   get newFile(): string {
     const adopted = this.node.files.adopted.get(0)?.name;
-    return snapshotsIn(this.directory).find((it) => !it.endsWith(`-${adopted}`)) as string;
+    return blockFilesIn(this.directory).find((it) => !it.endsWith(`-${adopted}`)) as string;
   }
 
   /** The files that a kill would leave now. */
@@ -164,7 +164,7 @@ function keptIn(files: Files): Kept {
   const directory = newDirectory();
   using _ = { [Symbol.dispose]: () => remove(directory) };
   for (const [name, bytes] of Object.entries(files)) fs.writeFileSync(join(directory, name), bytes);
-  using node = new SnapshotNode(directory, { isSingle: true });
+  using node = new NodeWithFiles(directory, { isSingle: true });
   return node.load();
 }
 
@@ -178,7 +178,7 @@ describe.if(hasLog())("a node under sustained writes", () => {
     expect(watched.counts.begun).toBe(0);
     run.writeUntil(() => {
       node.writeRows(5);
-      expect(snapshotsIn(directory).length).toBeLessThanOrEqual(2);
+      expect(blockFilesIn(directory).length).toBeLessThanOrEqual(2);
       return watched.counts.adopted === 5;
     });
     expect(watched.counts).toEqual({ begun: 5, adopted: 5, canceled: 0 });
@@ -188,9 +188,9 @@ describe.if(hasLog())("a node under sustained writes", () => {
       node.writeRows(100);
     }
     pause(14);
-    expect(snapshotsIn(directory)).toHaveLength(2);
+    expect(blockFilesIn(directory)).toHaveLength(2);
     pause(1);
-    expect(snapshotsIn(directory)).toEqual([]);
+    expect(blockFilesIn(directory)).toEqual([]);
     run.expectWhole();
     // The next burst starts with rows again.
     for (let commit = 0; commit < 15; commit++) run.write();
@@ -207,7 +207,7 @@ describe.if(hasLog())("a node under sustained writes", () => {
     for (let commit = 0; commit < 50; commit++) run.write();
     expect(counts.begun).toBe(2);
     run.node.writeRows(100);
-    expect(snapshotsIn(run.directory)).toEqual([]);
+    expect(blockFilesIn(run.directory)).toEqual([]);
     run.expectWhole();
     run.freeBytes = 1_024 * MIB;
     run.writeUntil(() => counts.adopted === 3);
@@ -224,7 +224,7 @@ describe.if(hasLog())("a node under sustained writes", () => {
     run.freeBytes = 30 * MIB;
     run.writeUntil(() => run.watched.current === undefined);
     expect(run.watched.counts).toEqual({ begun: 1, adopted: 0, canceled: 1 });
-    expect(snapshotsIn(run.directory)).toEqual([]);
+    expect(blockFilesIn(run.directory)).toEqual([]);
     run.expectWhole();
   });
 
@@ -243,7 +243,7 @@ describe.if(hasLog())("a node under sustained writes", () => {
     files.writeRows(0, [...run.node.group(0).replica.all()].slice(0, 10));
     expect(measure().owedBytes).toBeWithin(1, ROW_SPACE * bytes);
     run.node.writeRows(100);
-    expect(measure()).toMatchObject({ snapshotBytes: 0, owedBytes: 0 });
+    expect(measure()).toMatchObject({ blockFileBytes: 0, owedBytes: 0 });
   });
 
   test("writes rows unless the disk also has room for the files of a save", () => {
@@ -268,7 +268,7 @@ describe.if(hasLog())("a node under sustained writes", () => {
     expect(node.rows.findLoss()).toBeUndefined();
     runAtOnce(node.rows.space.settling());
     node.writeRows(100);
-    expect(snapshotsIn(directory)).toEqual([]);
+    expect(blockFilesIn(directory)).toEqual([]);
     run.expectWhole();
   });
 
@@ -282,14 +282,14 @@ describe.if(hasLog())("a node under sustained writes", () => {
     if (end !== "a kill") run.node.rows.close();
     const newer = run.files();
     const directory = newDirectory();
-    new SnapshotNode(directory).rows.close();
+    new NodeWithFiles(directory).rows.close();
     for (const [name, bytes] of Object.entries(newer)) {
       if (name !== "kvnode.db") fs.writeFileSync(join(directory, name), bytes);
     }
     run.freeBytes = freeMib * MIB;
     const aside: string[] = [];
     for (let start = 0; start < 2; start++) {
-      using older = new SnapshotNode(directory, { onStrayFiles: (paths) => aside.push(...paths) });
+      using older = new NodeWithFiles(directory, { onStrayFiles: (paths) => aside.push(...paths) });
       older.load();
     }
     const back = aside.map((path) => [basename(path, ".stray"), fs.readFileSync(path)]);
@@ -302,9 +302,9 @@ describe.if(hasLog())("a node under sustained writes", () => {
     run.reach("writing");
     const directory = newDirectory();
     fs.cpSync(run.directory, directory, { recursive: true });
-    using node = new SnapshotNode(directory, { onStrayFiles: () => expect.unreachable() });
+    using node = new NodeWithFiles(directory, { onStrayFiles: () => expect.unreachable() });
     expect(node.load()).toEqual(run.model.kept());
-    expect(snapshotsIn(directory)).toHaveLength(1);
+    expect(blockFilesIn(directory)).toHaveLength(1);
   });
 
   describe("that starts from its image", () => {
@@ -317,7 +317,7 @@ describe.if(hasLog())("a node under sustained writes", () => {
       beforeStop();
       node.rows.close(() => image.save(new Map([[0, node.group(0).replica]])));
       runAtOnce(image.loading());
-      const next = new SnapshotNode(directory);
+      const next = new NodeWithFiles(directory);
       next.files.load();
       next.group(0).replica = image.replicas.get(0) as Replica;
       return { next, steps: image.verifying(next.rows, next.files) };
@@ -331,13 +331,13 @@ describe.if(hasLog())("a node under sustained writes", () => {
       next.writeRows(ms);
       runAtOnce(steps);
       next.commit(levelChange(7));
-      expect(snapshotsIn(run.directory)).toHaveLength(ms === 0 ? 1 : 0);
+      expect(blockFilesIn(run.directory)).toHaveLength(ms === 0 ? 1 : 0);
     });
 
     test("finds earlier damage of the file, and then refuses commits", () => {
       using run = new LoadedNode();
       const { next, steps } = restart(run, () => {
-        const [path = ""] = snapshotsIn(run.directory);
+        const [path = ""] = blockFilesIn(run.directory);
         fs.writeFileSync(path, fs.readFileSync(path).fill("?", 20, 24));
       });
       using _ = next;
@@ -372,7 +372,7 @@ describe.if(hasLog())("a node under sustained writes", () => {
       using run = new LoadedNode();
       run.reach(state);
       run.commit({ group: 0, incoming: run.entries(9), inFile, adopt: true });
-      expect(snapshotsIn(run.directory)).toHaveLength(Number(inFile));
+      expect(blockFilesIn(run.directory)).toHaveLength(Number(inFile));
       run.expectWhole();
       run.writeUntil(() => run.watched.counts.adopted === 2);
       run.expectWhole();

@@ -11,7 +11,7 @@ import { temporaryDirectories } from "../../../support/runner/temporary-director
 import { waitUntil } from "../../../support/runner/wait-until.ts";
 import { SyncThread } from "./emulated-disk/sync-thread.ts";
 import { compact, copyTo, keptIn, open, openModeled, refusalOf } from "./node-files.ts";
-import { SnapshotNode } from "./snapshot-node.ts";
+import { NodeWithFiles } from "./node-with-files.ts";
 import { changeOf, entriesOf, keptBy } from "./storage-model.ts";
 
 const newDirectory = temporaryDirectories();
@@ -84,14 +84,14 @@ describe.if(has("root", disk !== undefined))("on a real disk that is full", () =
   /** The directory of a node that was killed with an adopted file, and with commits in its log. */
   function killedWithFile(name: string, parent = root) {
     const [original, directory] = [newDirectory(), join(parent, name)];
-    using node = new SnapshotNode(original);
+    using node = new NodeWithFiles(original);
     const [inFile, inLog] = [entriesOf("a", 20), entriesOf("b", 200)];
     node.commit(levelChange(5));
     node.commit({ ...changeOf([]), incoming: inFile, inFile: true, adopt: true });
     for (const part of [inLog.slice(0, 1), inLog.slice(1)]) node.commit(changeOf(part));
     cpSync(original, directory, { recursive: true });
     const start = () => {
-      using started = new SnapshotNode(directory);
+      using started = new NodeWithFiles(directory);
       return started.load().flatMap(({ entries }) => entries);
     };
     const remove = () => rmSync(directory, { recursive: true });
@@ -120,7 +120,7 @@ describe.if(has("root", disk !== undefined))("on a real disk that is full", () =
     const rows = (count: number) =>
       entriesOf("a", count).map((entry) => ({ ...entry, value: "1".repeat(900) }));
     {
-      using node = new SnapshotNode(directory);
+      using node = new NodeWithFiles(directory);
       node.commit(levelChange(5), changeOf(rows(600)));
       node.commit({ ...changeOf([]), incoming: rows(400), inFile: true, adopt: true });
     }
@@ -128,7 +128,7 @@ describe.if(has("root", disk !== undefined))("on a real disk that is full", () =
     fillDisk(directory);
     rmSync(join(directory, "little"));
     {
-      using node = new SnapshotNode(directory);
+      using node = new NodeWithFiles(directory);
       node.load();
       compact(node.rows);
       node.writeRows(1_000);
@@ -143,11 +143,11 @@ describe.if(has("root", disk !== undefined))("on a real disk that is full", () =
     using _ = { [Symbol.dispose]: () => large.unmount() };
     using killed = killedWithFile("crowded", large.path);
     {
-      using node = new SnapshotNode(killed.directory);
+      using node = new NodeWithFiles(killed.directory);
       node.load();
       const makeRoom = fillDisk(large.path);
       const refusal = refusalOf(() => node.files.writeRows(0, entriesOf("a", 20)));
-      expect(refusal).toMatch(/full.* Keep the snapshot files.* up to \d+.* MiB more\.$/);
+      expect(refusal).toMatch(/full.* Keep the files kvnode.snapshot-N.* up to \d+.* MiB more\.$/);
       node.writeRows(1_000);
       expect(node.files.adopted.size).toBe(1);
       makeRoom();
@@ -160,7 +160,7 @@ describe.if(has("root", disk !== undefined))("on a real disk that is full", () =
   test("a staged file makes room for the commit that abandons it", async () => {
     const directory = join(root, "abandoned");
     {
-      using node = new SnapshotNode(directory);
+      using node = new NodeWithFiles(directory);
       const staging = { group: 0, incoming: entriesOf("a", 5_000), inFile: true };
       node.commit(levelChange(5), staging);
       const makeRoom = fillDisk(root);

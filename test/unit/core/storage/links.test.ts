@@ -1,4 +1,4 @@
-/** Snapshots of hard links, and symbolic links in a data directory. */
+/** Hard-link copies, and symbolic links in a data directory. */
 import { describe, expect, spyOn, test } from "bun:test";
 import { execSync } from "node:child_process";
 import * as fs from "node:fs";
@@ -30,7 +30,7 @@ function copyOf(directory: string, copyFile = fs.copyFileSync): string {
   return copy;
 }
 
-const snapshotOf = (directory: string) => copyOf(directory, fs.linkSync);
+const linkedCopyOf = (directory: string) => copyOf(directory, fs.linkSync);
 const milestonesIn = (directory: string) =>
   fs.readdirSync(directory).filter((name) => name.startsWith("kvnode.milestone-"));
 
@@ -53,7 +53,7 @@ function fillDisk() {
   return spyOn(fs, "statfsSync").mockImplementation((() => volume) as never);
 }
 
-describe.if(hasLog())("a snapshot of hard links", () => {
+describe.if(hasLog())("a hard-link copy", () => {
   test.each(["stop", "save", "rewrite"])(
     "of a running node is refused after a %s",
     async (step) => {
@@ -61,17 +61,17 @@ describe.if(hasLog())("a snapshot of hard links", () => {
       const storage = openSqliteStorage({ directory, nodeId: "node", ...EAGER });
       // The first commit bypasses the log.
       for (const prefix of ["first", "good"]) storage.commit([changeOf(entriesOf(prefix, 3))]);
-      const snapshot = snapshotOf(directory);
+      const linked = linkedCopyOf(directory);
       storage.commit([changeOf(entriesOf("bad", 3), 2)]);
       if (step === "stop") storage.close();
       else await storage.passMilestone();
-      let restored = copyOf(snapshot);
+      let restored = copyOf(linked);
       if (step === "rewrite") {
         // The new file is not shared, but must keep the count.
         expect(compact(storage, 0)).toMatchObject({ type: "rewritten" });
         restored = copyOf(directory);
         for (const name of milestonesIn(restored)) fs.rmSync(join(restored, name));
-        for (const name of milestonesIn(snapshot)) fs.writeFileSync(join(restored, name), "");
+        for (const name of milestonesIn(linked)) fs.writeFileSync(join(restored, name), "");
       }
       storage.close();
       const refusal = refusalOf(() => keptIn(restored));
@@ -86,9 +86,9 @@ describe.if(hasLog())("a snapshot of hard links", () => {
     const options = { directory: newDirectory(), nodeId: "controller" };
     const store = openControllerStore(options);
     store.commit([{ kind: "worker", id: "a", value: 1 }]);
-    const snapshot = snapshotOf(options.directory);
+    const linked = linkedCopyOf(options.directory);
     store.close();
-    const directory = copyOf(snapshot);
+    const directory = copyOf(linked);
     expect(refusalOf(() => openControllerStore({ ...options, directory }))).toContain(LATER);
   });
 
@@ -103,9 +103,9 @@ describe.if(hasLog())("a snapshot of hard links", () => {
       storage.close();
     }
     const kept = keptIn(copyOf(directory));
-    const snapshot = snapshotOf(directory);
+    const linked = linkedCopyOf(directory);
     const later = write(directory, "bad");
-    expect([keptIn(copyOf(snapshot)), keptIn(directory)]).toEqual([kept, later]);
+    expect([keptIn(copyOf(linked)), keptIn(directory)]).toEqual([kept, later]);
     expect(later).not.toEqual(kept);
   });
 
@@ -119,15 +119,15 @@ describe.if(hasLog())("a snapshot of hard links", () => {
       return found;
     }
     run(directory, 1);
-    const snapshot = snapshotOf(directory);
+    const linked = linkedCopyOf(directory);
     run(directory, 2);
-    expect(run(snapshot, 3)).toMatchObject([{ value: 1 }]);
+    expect(run(linked, 3)).toMatchObject([{ value: 1 }]);
   });
 
   test("is refused later if the disk has no room to separate it", () => {
     const directory = newDirectory();
     write(directory, "good");
-    const snapshot = snapshotOf(directory);
+    const linked = linkedCopyOf(directory);
     const warnings: string[] = [];
     const logger = { ...silentLogger, warn: (event: string) => warnings.push(event) };
     const full = fillDisk();
@@ -136,14 +136,14 @@ describe.if(hasLog())("a snapshot of hard links", () => {
     storage.commit([changeOf(entriesOf("bad", 3))]);
     storage.close();
     expect(warnings).toEqual(["storage.link_shared"]);
-    expect(refusalOf(() => keptIn(copyOf(snapshot)))).toContain(LATER);
+    expect(refusalOf(() => keptIn(copyOf(linked)))).toContain(LATER);
   });
 
   test("of an earlier release needs that room, because nothing would show its change", () => {
     const directory = newDirectory();
     write(directory, "good");
     removeMilestones(directory);
-    snapshotOf(directory);
+    linkedCopyOf(directory);
     using _ = fillDisk();
     expect(refusalOf(() => keptIn(directory))).toMatch(/has a hard link elsewhere.*; free /);
   });

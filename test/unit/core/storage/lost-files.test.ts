@@ -17,7 +17,7 @@ import { loadStorage } from "#server/serving/load-storage.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../../support/runner/temporary-directory.ts";
 import { recordedLog } from "../../../support/stand-ins/recorded-log.ts";
 import { compactEndlessly, EAGER, hasLog, keptIn, open } from "./node-files.ts";
-import { SnapshotNode, snapshotCommits } from "./snapshot-node.ts";
+import { NodeWithFiles, snapshotCommits } from "./node-with-files.ts";
 import { changeOf, entriesOf } from "./storage-model.ts";
 
 const newDirectory = temporaryDirectories(FAST_ROOT);
@@ -109,9 +109,9 @@ describe.if(hasLog())("a storage whose files are lost", () => {
     },
   );
 
-  test("notices that a snapshot of hard links has replaced its directory", async () => {
+  test("notices that a hard-link copy has replaced its directory", async () => {
     using node = await start();
-    node.run("mkdir snapshot && ln data/* snapshot && mv data away && mv snapshot data");
+    node.run("mkdir linked && ln data/* linked && mv data away && mv linked data");
     expect(node.check()).toStartWith(`${node.data} was replaced`);
   });
 
@@ -203,7 +203,7 @@ describe.if(hasLog())("a storage whose files are lost", () => {
   );
 });
 
-describe("a snapshot file in use", () => {
+describe("a block file in use", () => {
   async function startWithFile() {
     const node = await start();
     const blocks = [toBlock(entriesOf("k", 3)), toBlock(entriesOf("l", 3))];
@@ -277,7 +277,7 @@ test("a controller reports a loss while it can't check its files", () => {
 describe("no loss is reported", () => {
   test.each([1, 2, 3])("for the storage's own changes of its files (seed %d)", (seed) => {
     const options = { ...EAGER, spanBytesMax: 600, checkpointPages: 4 };
-    using node = new SnapshotNode(newDirectory(), options);
+    using node = new NodeWithFiles(newDirectory(), options);
     const compact = compactEndlessly(node.rows);
     let rewrites = 0;
     for (const changes of snapshotCommits(seed)) {

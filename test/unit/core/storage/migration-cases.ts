@@ -14,8 +14,8 @@ import { INTERNAL_PREFIX } from "#core/entries/keys/internal-keys.ts";
 import type { MigrationOptions } from "#core/storage/migrations/node-file.ts";
 import { openSqliteStorage } from "#core/storage/sqlite.ts";
 import { query, remove } from "./node-files.ts";
+import { NodeWithFiles } from "./node-with-files.ts";
 import { addOldLog, createOldFile, runOldNode } from "./old-directories.ts";
-import { SnapshotNode } from "./snapshot-node.ts";
 import { changeOf, entriesOf, keptBy } from "./storage-model.ts";
 
 export const at = (sequence: number) => ({ epoch: 2, sequence });
@@ -113,7 +113,7 @@ export const OLD: Record<string, Old> = {
     },
     entries: [...SEALED, ...BODIES, ...SEALED_LOG],
   },
-  "version 8, killed with a snapshot file": {
+  "version 8, killed with a block file": {
     build(directory) {
       createOldFile(directory, 8, []);
       const adoption = { ...changeOf([]), blocks: [toBlock(SEALED)], adopt: true };
@@ -131,7 +131,7 @@ export const OLD: Record<string, Old> = {
     record: recordAt(SHIFT_MS),
     options: UNIX,
   },
-  "a redis-server with an old clock, killed with a snapshot file": {
+  "a redis-server with an old clock, killed with a block file": {
     build(directory) {
       createOldFile(directory, 8, []);
       const [gone, older] = entriesOf("session", 2).map((it) => ({ ...it, sequence: 0 }));
@@ -164,7 +164,7 @@ export function expectWhole(directory: string, { entries, record = RECORD, optio
   const latest = new Map(entries.map((entry) => [entry.key, entry])).values();
   const expected = { group: 0, record, entries: latest };
   {
-    using node = new SnapshotNode(directory, options);
+    using node = new NodeWithFiles(directory, options);
     expect(node.load()).toEqual(keptBy([expected]));
   }
   expect(formatOf(directory)).toEqual(NEW_FORMAT);

@@ -30,8 +30,8 @@ import {
   UNIX,
 } from "./migration-cases.ts";
 import { databaseIn, hasLog, open, query, refusalOf } from "./node-files.ts";
+import { NodeWithFiles } from "./node-with-files.ts";
 import { createOldFile, runOldNode } from "./old-directories.ts";
-import { SnapshotNode } from "./snapshot-node.ts";
 import { changeOf, entriesOf } from "./storage-model.ts";
 
 const newDirectory = temporaryDirectories(FAST_ROOT);
@@ -101,28 +101,25 @@ test("the rows of release 1.0.0-rc.2 stay in place, even those of its redis-serv
   expect([pages.length > 30, changed.length < 5]).toEqual([true, true]);
 });
 
-test.if(hasLog()).each([8, 9])(
-  "version %d keeps later removals from its snapshot file",
-  (version) => {
-    const directory = built(newDirectory(), { build: (it) => createOldFile(it, version, []) });
-    const entries = entriesOf("k", 5);
-    const adoption = { ...changeOf([]), blocks: [toBlock(entries)], adopt: true };
-    runOldNode(directory, [[adoption], [{ group: 0, forgotten: ["k0"] }]], "stop");
-    for (const removed of [1, 2, 3]) {
-      using node = new SnapshotNode(directory);
-      expect(node.load()[0]?.entries).toEqual(entries.slice(removed));
-      expect(node.files.adopted.size).toBe(1);
-      node.commit({ group: 0, forgotten: [`k${removed}`] });
-    }
-    expect(formatOf(directory)).toEqual(NEW_FORMAT);
-  },
-);
+test.if(hasLog()).each([8, 9])("version %d keeps later removals from its block file", (version) => {
+  const directory = built(newDirectory(), { build: (it) => createOldFile(it, version, []) });
+  const entries = entriesOf("k", 5);
+  const adoption = { ...changeOf([]), blocks: [toBlock(entries)], adopt: true };
+  runOldNode(directory, [[adoption], [{ group: 0, forgotten: ["k0"] }]], "stop");
+  for (const removed of [1, 2, 3]) {
+    using node = new NodeWithFiles(directory);
+    expect(node.load()[0]?.entries).toEqual(entries.slice(removed));
+    expect(node.files.adopted.size).toBe(1);
+    node.commit({ group: 0, forgotten: [`k${removed}`] });
+  }
+  expect(formatOf(directory)).toEqual(NEW_FORMAT);
+});
 
 describe("the old clock", () => {
   function clockAfter(changes: GroupChange[], options: MigrationOptions = UNIX) {
     const directory = built(newDirectory(), { build: (it) => createOldFile(it, 7, []) });
     runOldNode(directory, [[singleChange(timedAt(0))], changes], "stop");
-    using node = new SnapshotNode(directory, options);
+    using node = new NodeWithFiles(directory, options);
     const [{ entries } = { entries: [] }] = node.load();
     return (entries.find(({ key }) => key === "session0")?.expiresAtMs ?? 0) - 9_000;
   }
@@ -179,7 +176,7 @@ describe.if(hasLog())("a refused directory is left as it was", () => {
     ["a record", SINGLE, edit("UPDATE groups SET checksum = 1"), "the record of group 0"],
     ["an old log", SEALED_KILLED, flip("kvnode.log-0", 40), "the log failed"],
     ["a missing log", MIXED, (it) => rmSync(join(it, "kvnode.log-1")), "is missing"],
-    ["a snapshot file", WITH_FILE, flip("kvnode.snapshot-1", 100), "kvnode.snapshot-1"],
+    ["a block file", WITH_FILE, flip("kvnode.snapshot-1", 100), "kvnode.snapshot-1"],
     ["a newer version", SINGLE, edit("PRAGMA user_version = 11"), "a newer kvnode"],
   ])("with %s", async (_what, old, damage, sentence) => {
     const directory = built(newDirectory(), old as Old);

@@ -7,12 +7,12 @@ import { emptyRecord } from "#core/contracts/protocol/group-record.ts";
 import type { Entry } from "#core/entries/formats/entry.ts";
 import { toBlock } from "#core/entries/formats/entry-block.ts";
 import { hashedValueOf } from "#core/entries/indexes/digest.ts";
+import { blockDirectory } from "#core/storage/block-files/block-directory.ts";
+import { emptyFile, withBlocks } from "#core/storage/block-files/file-format.ts";
 import { Tables } from "#core/storage/database/tables.ts";
 import { NO_DEFERRAL } from "#core/storage/disk/deferral.ts";
 import { SIDES_TABLE } from "#core/storage/formats/schema.ts";
 import { CommitLog } from "#core/storage/log/commit-log.ts";
-import { emptyFile, withBlocks } from "#core/storage/snapshots/file-format.ts";
-import { snapshotDirectory } from "#core/storage/snapshots/snapshot-directory.ts";
 import { SqliteStorage } from "#core/storage/sqlite-storage.ts";
 import { databaseIn, open } from "./node-files.ts";
 import { changeOf } from "./storage-model.ts";
@@ -87,7 +87,7 @@ function sealedChanges(entry: Entry): Buffer {
 
 /**
  * Commits to a file of version 4 to 9 without converting it, as releases from 0.9 on do. Those
- * append the keys that they remove to the group's snapshot file.
+ * append the keys that they remove to the group's block file.
  */
 export function runOldNode(directory: string, commits: GroupChange[][], end: "stop" | "kill") {
   const path = databaseIn(directory);
@@ -99,7 +99,7 @@ export function runOldNode(directory: string, commits: GroupChange[][], end: "st
       const removals = file.bytes > 0 && forgotten.length > 0 ? [forgotten.map(removalOf)] : [];
       const { parts, longer } = withBlocks(file, [...blocks, ...removals.map(toBlock)]);
       if (parts.length === 0) continue;
-      snapshotDirectory(directory).write(file.name, { position: file.bytes, parts, synced: true });
+      blockDirectory(directory).write(file.name, { position: file.bytes, parts, synced: true });
       file = longer;
       storage.commit([{ group: FILES_GROUP, record: { ...emptyRecord(""), files: [file] } }]);
       // An adoption names its file in the tables, where a load moves the log's records.

@@ -23,10 +23,10 @@ import { interceptSystemCalls, type SystemCalls } from "./emulated-disk/system-c
 import { compactEndlessly, EAGER } from "./node-files.ts";
 import {
   type FileChange,
-  SnapshotNode,
+  NodeWithFiles,
   snapshotCommits,
   sustainedCommits,
-} from "./snapshot-node.ts";
+} from "./node-with-files.ts";
 import {
   arbitraryChanges,
   arbitraryRecord,
@@ -99,10 +99,10 @@ const nodeStorage = (
   },
 });
 
-/** How many snapshot files were released, in all runs. */
+/** How many block files were released, in all runs. */
 let releases = 0;
 
-/** During `work`, some writes to snapshot files and the log find the disk full halfway. */
+/** During `work`, some writes to block files and the log find the disk full halfway. */
 function withFillingDisk(random: Random, share: number, work: () => void): void {
   const { write } = own;
   own.write = (handle, bytes, position) => {
@@ -127,7 +127,7 @@ function nodeWithFiles(
   return {
     keptAfter: nodeStorage(spanBytesMax, checkpointPages).keptAfter,
     open(directory) {
-      const node = new SnapshotNode(directory, { spanBytesMax, checkpointPages, ...EAGER });
+      const node = new NodeWithFiles(directory, { spanBytesMax, checkpointPages, ...EAGER });
       const compact = compactEndlessly(node.rows);
       function commit(changes: FileChange[]): void {
         try {
@@ -154,7 +154,7 @@ function nodeWithFiles(
 interface Load {
   readonly groups: number;
   readonly failing?: CrashRunOptions<unknown>["failing"];
-  /** The share of the writes to snapshot files and the log that find the disk full. */
+  /** The share of the writes to block files and the log that find the disk full. */
   readonly full?: number;
   readonly commits?: number;
   /** The probability of a power cut, and that of a kill, at each disk event. */
@@ -162,7 +162,7 @@ interface Load {
   readonly spanBytesMax?: number;
 }
 
-/** Runs a node whose spans go into snapshot files. Returns what happened in the run. */
+/** Runs a node whose spans go into block files. Returns what happened in the run. */
 function runWithFileCheckpoints(seed: number, load: Load, watched: WatchedCheckpoints) {
   const { groups, failing = { share: 0, files: /^/ }, full = 0, commits = 150 } = load;
   const { crashes = 0.01, spanBytesMax = 12_000 } = load;
@@ -174,7 +174,7 @@ function runWithFileCheckpoints(seed: number, load: Load, watched: WatchedCheckp
   using thread = new SyncThread();
   using _ = withFreeBytes();
   function open(directory: string) {
-    const node = new SnapshotNode(directory, options);
+    const node = new NodeWithFiles(directory, options);
     const compact = compactEndlessly(node.rows);
     function commit(changes: FileChange[]): void {
       while (chance(threadSpeed)) thread.run(randomBelow(random, thread.tasks.length || 1));
@@ -305,7 +305,7 @@ async function assertAll<Changes>(
 }
 
 test.if(canEmulate)("a synced transaction that changes nothing syncs those before it", () => {
-  using node = new SnapshotNode(newDirectory());
+  using node = new NodeWithFiles(newDirectory());
   const rows = entriesOf("a", 3);
   node.commit(changeOf(rows), { ...changeOf(rows), adopt: true });
   let isSynced = true;
@@ -342,7 +342,7 @@ describe.if(canEmulate)("after failed syncs and a power cut", () => {
     expect(rewrites).toBeGreaterThan(0);
   });
 
-  describe("with snapshot files, a node has its old or its new state", () => {
+  describe("with block files, a node has its old or its new state", () => {
     const commits = fc.noBias(fc.nat()).map(snapshotCommits);
     const nodes = fc.tuple(fc.constantFrom(0, 4_000, 16_000), arbitraryWal, fc.nat());
     const kinds = nodes.map((options) => nodeWithFiles(...options));
@@ -381,7 +381,7 @@ describe.if(canEmulate)("after failed syncs and a power cut", () => {
 });
 
 describe.if(canEmulate)(
-  "with checkpoints into snapshot files, a node has all that it committed",
+  "with checkpoints into block files, a node has all that it committed",
   () => {
     const seeds = chosenSeeds(seedRange(byTier({ quick: 1, all: 2, long: 20 })));
     const loads: Record<string, Load> = {

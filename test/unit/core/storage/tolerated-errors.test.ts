@@ -6,11 +6,11 @@ import { join } from "node:path";
 import { own } from "#base/files/drive.ts";
 import { InvariantError } from "#base/invariant.ts";
 import { StorageError } from "#core/contracts/interfaces/storage.ts";
+import { blockDirectory } from "#core/storage/block-files/block-directory.ts";
 import { openDatabase } from "#core/storage/database/database.ts";
 import { DatabaseFiles } from "#core/storage/database/database-files.ts";
 import { Tables } from "#core/storage/database/tables.ts";
 import { Transactions } from "#core/storage/database/transactions.ts";
-import { snapshotDirectory } from "#core/storage/snapshots/snapshot-directory.ts";
 import { openSqliteStorage } from "#core/storage/sqlite.ts";
 import { hasControllerStore } from "#core/storage/sqlite-controller.ts";
 import { MARKS, removeMarks } from "#server/serving/marks.ts";
@@ -104,14 +104,14 @@ describe("a running node", () => {
 
   test("leaves a file that is in use, but reports a failing disk at the next commit", () => {
     using node = running();
-    const snapshots = snapshotDirectory(node.directory, node.storage);
-    snapshots.write("1", { position: 0, parts: [Buffer.from("x")], synced: false });
+    const blockFiles = blockDirectory(node.directory, node.storage);
+    blockFiles.write("1", { position: 0, parts: [Buffer.from("x")], synced: false });
     fail("unlinkSync", "snapshot-1", "EBUSY");
-    snapshots.remove("1");
+    blockFiles.remove("1");
     node.write();
     mock.restore();
     fail("unlinkSync", "snapshot-1", "EIO");
-    snapshots.remove("1");
+    blockFiles.remove("1");
     expect(refusalOf(node.write)).toContain("is failing (EIO)");
     node.write();
   });

@@ -1,15 +1,15 @@
-/** Counts the checkpoints into snapshot files, and injects bugs into the order of their steps. */
+/** Counts the checkpoints into block files, and injects bugs into the order of their steps. */
 import { expect, spyOn } from "bun:test";
 import * as fs from "node:fs";
 import { basename } from "node:path";
 import type { FileCheckpoint } from "#core/contracts/interfaces/file-checkpoint.ts";
 import type { FileCheckpoints } from "#core/contracts/interfaces/storage.ts";
 import { Replica } from "#core/entries/replica.ts";
-import { SNAPSHOT_PREFIX } from "#core/storage/database/data-directory.ts";
+import { CheckpointFiles } from "#core/storage/block-files/checkpoint-files.ts";
+import type { FileOptions } from "#core/storage/block-files/storage-with-files.ts";
+import { BLOCK_FILE_PREFIX } from "#core/storage/database/data-directory.ts";
 import { Tables } from "#core/storage/database/tables.ts";
 import { CommitLog } from "#core/storage/log/commit-log.ts";
-import { CheckpointFiles } from "#core/storage/snapshots/checkpoint-files.ts";
-import type { FileOptions } from "#core/storage/snapshots/snapshot-files.ts";
 import { EmulatedDisk } from "./emulated-disk/disk.ts";
 
 /** Every span goes into files if it can, and a file of a few kilobytes has many blocks. */
@@ -77,8 +77,8 @@ export class WatchedCheckpoints {
   }
 }
 
-const isSnapshotFile = (handle: number) =>
-  basename(fs.readlinkSync(`/proc/self/fd/${handle}`)).startsWith(SNAPSHOT_PREFIX);
+const isBlockFile = (handle: number) =>
+  basename(fs.readlinkSync(`/proc/self/fd/${handle}`)).startsWith(BLOCK_FILE_PREFIX);
 
 /** During a checkpoint into files, the syncs of these descriptors have no effect. */
 function skipSyncs(
@@ -97,7 +97,7 @@ function skipSyncs(
 /** Each bug lasts until its result is disposed. */
 export const ORDERING_BUGS = {
   "adopts a file that is not synced": (watched: WatchedCheckpoints) =>
-    skipSyncs(watched, isSnapshotFile),
+    skipSyncs(watched, isBlockFile),
   "adopts a file whose name is not synced": (watched: WatchedCheckpoints) =>
     skipSyncs(watched, (handle) => fs.fstatSync(handle).isDirectory()),
   "removes the replaced file before the adoption is durable"() {

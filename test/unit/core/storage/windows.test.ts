@@ -4,8 +4,8 @@ import * as fs from "node:fs";
 import * as promises from "node:fs/promises";
 import { join } from "node:path";
 import { succeeds } from "#base/attempt.ts";
+import { blockDirectory } from "#core/storage/block-files/block-directory.ts";
 import { filesIn } from "#core/storage/disk/operator-file.ts";
-import { snapshotDirectory } from "#core/storage/snapshots/snapshot-directory.ts";
 import { openSqliteStorage } from "#core/storage/sqlite.ts";
 import { disk } from "#server/redis-server/files/disk.ts";
 import { replaceFile } from "#tools/cli/io/files.ts";
@@ -43,7 +43,7 @@ test.if(hasLinux("fsync"))("no directory and no read-only file has to be synced"
   storage.close();
   expect(keptIn(directory)[0]?.entries).toHaveLength(1);
 
-  snapshotDirectory(directory).write("1", { position: 0, parts: [Buffer.from("x")], synced: true });
+  blockDirectory(directory).write("1", { position: 0, parts: [Buffer.from("x")], synced: true });
   const draft = filesIn(directory)("lost");
   draft.append("first");
   const path = draft.finish();

@@ -16,7 +16,7 @@ import { INTERNAL_PREFIX } from "#core/entries/keys/internal-keys.ts";
 import { Replica } from "#core/entries/replica.ts";
 import { checksumOf, IncomingImage } from "#core/replication/follower/incoming-image.ts";
 import { loadInSteps } from "#core/replication/replica-contents.ts";
-import { FrameReader, FrameWriter } from "#core/storage/snapshots/image-stream.ts";
+import { FrameReader, FrameWriter } from "#core/storage/image/image-stream.ts";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 import { forAll } from "../../../../support/runner/for-all.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../../../support/runner/temporary-directory.ts";
@@ -116,7 +116,7 @@ test.each(COUNTS)("the image equals the rows, before and after %d more writes", 
   });
 });
 
-/** Returns the follower's replica and the blocks of its snapshot file. */
+/** Returns the follower's replica and the blocks of its block file. */
 function throughPieces(replica: Replica, pieceBytes: number) {
   const build = { id: "1", crc32 };
   const pieces: Uint8Array[] = [];

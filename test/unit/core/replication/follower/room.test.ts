@@ -1,12 +1,12 @@
 import { expect, test } from "bun:test";
 import { budgetOf } from "#core/replication/follower/catch-up-budget.ts";
+import { blockDirectory } from "#core/storage/block-files/block-directory.ts";
+import { StorageWithFiles } from "#core/storage/block-files/storage-with-files.ts";
 import { createMemoryStorage } from "#core/storage/memory.ts";
-import { snapshotDirectory } from "#core/storage/snapshots/snapshot-directory.ts";
-import { StorageWithFiles } from "#core/storage/snapshots/snapshot-files.ts";
 
 /** The medium for a snapshot of 100 bytes, beside adopted files of these sizes. */
 function mediumOn(spareBytes: number, replicas: number, adopted: number[] = []) {
-  const directory = { ...snapshotDirectory("unused"), spareBytes: () => spareBytes };
+  const directory = { ...blockDirectory("unused"), spareBytes: () => spareBytes };
   const storage = new StorageWithFiles({ ...createMemoryStorage(), writeRows() {} }, directory);
   for (const [group, bytes] of adopted.entries()) {
     storage.adopted.set(group, { group, bytes, name: `${group + 1}`, checksum: 0 });

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { crc32 } from "node:zlib";
 import { Replica } from "#core/entries/replica.ts";
 import { Images, type OutgoingImage } from "#core/replication/resources/images.ts";
-import { snapshotDirectory } from "#core/storage/snapshots/snapshot-directory.ts";
+import { blockDirectory } from "#core/storage/block-files/block-directory.ts";
 import { VirtualClock } from "#playground/simulation/virtual-clock.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../../../support/runner/temporary-directory.ts";
 import { entriesOf } from "../../storage/storage-model.ts";
@@ -33,7 +33,7 @@ function setUp(place: (typeof PLACES)[number]) {
   writeFileSync(join(path, "kvnode.db"), "");
   const room = { memory: { roomBytes: 0 }, disk: { roomBytes: 0 } };
   room[place].roomBytes = 4 * replica.imageBytes;
-  const directory = { ...snapshotDirectory(path), spareBytes: () => room.disk.roomBytes };
+  const directory = { ...blockDirectory(path), spareBytes: () => room.disk.roomBytes };
   const [clock, build] = [new SlowClock(), { id: "1", crc32 }];
   const images = new Images({ clock, memory: room.memory, build, directory, pieceBytes: 1_000 });
   function expectNothingHeld(): void {

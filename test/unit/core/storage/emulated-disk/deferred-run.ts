@@ -15,7 +15,7 @@ import type { DeferredSyncs } from "#core/storage/disk/deferral.ts";
 import { Syncs } from "#server/redis-server/files/syncs.ts";
 import { recordedLog } from "../../../../support/stand-ins/recorded-log.ts";
 import { compactEndlessly, EAGER } from "../node-files.ts";
-import { type FileChange, type NodeOptions, SnapshotNode } from "../snapshot-node.ts";
+import { type FileChange, type NodeOptions, NodeWithFiles } from "../node-with-files.ts";
 import { EmulatedDisk } from "./disk.ts";
 import { SyncThread } from "./sync-thread.ts";
 
@@ -34,7 +34,7 @@ export class DeferredRun {
   readonly thread = new SyncThread();
   readonly counts = { powerCuts: 0, losingCuts: 0, failedSyncs: 0, rewrites: 0 };
   disk: EmulatedDisk;
-  node!: SnapshotNode;
+  node!: NodeWithFiles;
   /** Decides what WAITAOF and a save are told. */
   syncs!: Syncs;
   /** The probability of a power failure at each disk event. */
@@ -70,13 +70,13 @@ export class DeferredRun {
     return !fails;
   }
 
-  /** `loaded` are the keys of a snapshot file, as after the load of an RDB file. */
+  /** `loaded` are the keys of a block file, as after the load of an RDB file. */
   begin(loaded: readonly string[] = []): void {
     this.#start();
     this.load(loaded);
   }
 
-  /** Replaces all keys with these, in snapshot files. */
+  /** Replaces all keys with these, in block files. */
   load(keys: readonly string[]): void {
     const entries = this.#next(keys, 300, Object.keys(this.#states.at(-1) as State));
     const adoptions = this.#byGroup({ entries, forgotten: [] }).map(({ group, entries }) => {
@@ -112,7 +112,7 @@ export class DeferredRun {
     succeeds(() => this.node.rows.checkpointAhead());
   }
 
-  /** Empties the log, writes the rows of the snapshot files, and releases those. */
+  /** Empties the log, writes the rows of the block files, and releases those. */
   returnToRows(): void {
     succeeds(() => runAtOnce(this.node.rows.space.settling()));
     for (let step = 0; step < 20; step++) {
@@ -192,7 +192,7 @@ export class DeferredRun {
 
   #start(): State {
     this.node?.rows.close();
-    this.node = new SnapshotNode(this.disk.directory, { ...OPTIONS, ...this.#options });
+    this.node = new NodeWithFiles(this.disk.directory, { ...OPTIONS, ...this.#options });
     const { rows, clock } = this.node;
     const state = stateOf(this.node);
     const syncs = new Syncs();
@@ -217,11 +217,11 @@ export class DeferredRun {
 }
 
 export function stateIn(directory: string): State {
-  using node = new SnapshotNode(directory, OPTIONS);
+  using node = new NodeWithFiles(directory, OPTIONS);
   return stateOf(node);
 }
 
-function stateOf(node: SnapshotNode): State {
+function stateOf(node: NodeWithFiles): State {
   const entries = node.load().flatMap(({ entries }) => entries);
   return Object.fromEntries(entries.map(({ key, sequence }) => [key, sequence]));
 }

@@ -1,4 +1,4 @@
-/** A new snapshot file that is written in pieces, and synced on another thread. */
+/** A new block file that is written in pieces, and synced on another thread. */
 import { closeSync, constants } from "node:fs";
 import { dirname } from "node:path";
 import { own, syncDirectoryInBackground } from "#base/files/drive.ts";

@@ -1,4 +1,4 @@
-/** Snapshot files beside a real database. power-cut.test.ts has the crashes and failed syncs. */
+/** Block files beside a real database. power-cut.test.ts has the crashes and failed syncs. */
 import { describe, expect, test } from "bun:test";
 import {
   mkdirSync,
@@ -16,14 +16,14 @@ import type { Entry } from "#core/entries/formats/entry.ts";
 import { toBlock } from "#core/entries/formats/entry-block.ts";
 import { unpacked } from "#core/entries/formats/packed-entry.ts";
 import { Replica } from "#core/entries/replica.ts";
-import { snapshotsIn } from "#core/storage/database/data-directory.ts";
+import { blockFilePathOf } from "#core/storage/block-files/block-directory.ts";
+import { blockFilesIn } from "#core/storage/database/data-directory.ts";
 import { RECOVERY_ADVICE } from "#core/storage/disk/disk-error.ts";
-import { snapshotPathOf } from "#core/storage/snapshots/snapshot-directory.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../../support/runner/temporary-directory.ts";
 import { byTier } from "../../../support/runner/tier.ts";
 import { databaseIn, query, refusalOf, remove } from "./node-files.ts";
+import { NodeWithFiles } from "./node-with-files.ts";
 import { createOldFile, runOldNode } from "./old-directories.ts";
-import { SnapshotNode } from "./snapshot-node.ts";
 import { changeOf, entriesOf } from "./storage-model.ts";
 
 const newDirectory = temporaryDirectories(FAST_ROOT);
@@ -35,14 +35,14 @@ function adoption(incoming: Entry[], group = 0) {
 }
 
 function entriesAfterStart(directory: string) {
-  using node = new SnapshotNode(directory);
+  using node = new NodeWithFiles(directory);
   return node.load().flatMap(({ entries }) => entries);
 }
 
 /** Returns the directory of a node that has done this work and stopped. */
-function after(work: (node: SnapshotNode, directory: string) => void, options = {}): string {
+function after(work: (node: NodeWithFiles, directory: string) => void, options = {}): string {
   const directory = newDirectory();
-  using node = new SnapshotNode(directory, options);
+  using node = new NodeWithFiles(directory, options);
   node.commit(levelChange(5));
   work(node, directory);
   return directory;
@@ -50,7 +50,7 @@ function after(work: (node: SnapshotNode, directory: string) => void, options = 
 
 const withTwoFiles = () => after((node) => node.commit(adoption(A), adoption(B, 1)));
 
-test("the format of a snapshot file never changes", () => {
+test("the format of a block file never changes", () => {
   const version = { epoch: 1.5, sequence: 2 ** 40 };
   const metadata = { expiresAtMs: 1_000, clientVersion: { epoch: 1, sequence: 2 } };
   const kept: Entry[] = [
@@ -102,7 +102,7 @@ test("a file that is only staged can be read, and the next start removes it", ()
     expect(Array.from(node.files.staged(0), unpacked)).toEqual(B);
   });
   expect(entriesAfterStart(directory)).toEqual(A);
-  expect(snapshotsIn(directory)).toEqual([]);
+  expect(blockFilesIn(directory)).toEqual([]);
 });
 
 test("the retry of a failed commit may abandon its snapshot for another", () => {
@@ -113,7 +113,7 @@ test("the retry of a failed commit may abandon its snapshot for another", () => 
     remove(fileIn(directory, 2));
     node.commit(...failing, { ...adoption(B, 1), clearIncoming: true });
   });
-  expect(snapshotsIn(directory).sort()).toEqual([fileIn(directory), fileIn(directory, 3)]);
+  expect(blockFilesIn(directory).sort()).toEqual([fileIn(directory), fileIn(directory, 3)]);
   expect(entriesAfterStart(directory)).toEqual([...A, ...B]);
 });
 
@@ -124,7 +124,7 @@ test("a start leaves alone every file whose name a node does not give", () => {
   for (const name of kept) writeFileSync(join(directory, name), "the operator's");
   symlinkSync("unmounted", join(directory, "kvnode.db.bak"));
   expect(entriesAfterStart(directory)).toEqual([]);
-  for (const name of ["10", "image-2"]) writeFileSync(snapshotPathOf(directory, name), "");
+  for (const name of ["10", "image-2"]) writeFileSync(blockFilePathOf(directory, name), "");
   expect(entriesAfterStart(directory)).toEqual([]);
   const left = readdirSync(directory).filter((name) => name.includes("snapshot"));
   expect(left.sort()).toEqual(kept.sort());
@@ -139,7 +139,7 @@ describe("the row writer", () => {
       node.commit({ group: 0, forgotten: ["a0", "a7"], entries: older });
       node.writeRows(steps);
     });
-    expect(snapshotsIn(directory)).toHaveLength(steps === 0 ? 1 : 0);
+    expect(blockFilesIn(directory)).toHaveLength(steps === 0 ? 1 : 0);
     expect(entriesAfterStart(directory)).toEqual([...older, ...A.slice(8)]);
   });
 
@@ -149,30 +149,30 @@ describe("the row writer", () => {
       Object.assign(node.group(0), { replica: new Replica(), isStored: false });
       node.writeRows(20);
     });
-    expect(snapshotsIn(directory)).toEqual([fileIn(directory, 2)]);
+    expect(blockFilesIn(directory)).toEqual([fileIn(directory, 2)]);
     expect(entriesAfterStart(directory)).toEqual([...A, ...B]);
   });
 
   test("keeps the file while the database is full, and ends after a restart with room", () => {
     const large = A.map((entry) => ({ ...entry, value: "1".repeat(40_000) }));
-    const fill = (node: SnapshotNode) => {
+    const fill = (node: NodeWithFiles) => {
       node.commit(adoption(large));
       node.writeRows(11_000);
     };
     const directory = after(fill, { pagesMax: 40 });
-    expect(snapshotsIn(directory)).toHaveLength(1);
-    using node = new SnapshotNode(directory);
+    expect(blockFilesIn(directory)).toHaveLength(1);
+    using node = new NodeWithFiles(directory);
     node.load();
     node.writeRows(20);
     node.rows.close();
-    expect(snapshotsIn(directory)).toEqual([]);
+    expect(blockFilesIn(directory)).toEqual([]);
     expect(entriesAfterStart(directory)).toEqual(large);
   });
 });
 
 describe("a node refuses to start, and leaves its files", () => {
   function refusalIn(directory: string): string {
-    const files = () => new Map(snapshotsIn(directory).map((path) => [path, readFileSync(path)]));
+    const files = () => new Map(blockFilesIn(directory).map((path) => [path, readFileSync(path)]));
     const before = files();
     const refusal = refusalOf(() => entriesAfterStart(directory));
     expect(files()).toEqual(before);
@@ -201,7 +201,7 @@ describe("a node refuses to start, and leaves its files", () => {
     for (const length of [600, 512, 4, 0]) {
       truncateSync(fileIn(directory), length);
       expect(refusalIn(directory)).toBe(sentence(directory, "incomplete"));
-      using node = new SnapshotNode(directory);
+      using node = new NodeWithFiles(directory);
       expect(refusalOf(() => node.files.load())).toBe(sentence(directory, "incomplete"));
     }
   });

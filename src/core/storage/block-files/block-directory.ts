@@ -8,15 +8,15 @@ import { openFile } from "#base/net/open-files.ts";
 import { DATABASE_FILE } from "#base/process/data-names.ts";
 import { hasCode, MISSING } from "#base/tolerate.ts";
 import type { Directory, FilesLost, StorageError } from "../../contracts/interfaces/storage.ts";
-import { discard, SNAPSHOT_PREFIX, snapshotsIn } from "../database/data-directory.ts";
+import { BLOCK_FILE_PREFIX, blockFilesIn, discard } from "../database/data-directory.ts";
 import { damageError, despiteFailingDisk, toStorageError } from "../disk/disk-error.ts";
 import { withAdvice } from "../disk/refused-access.ts";
 import { mismatchUnlessTorn } from "../disk/torn-mark.ts";
 import { ampleBytesIn } from "../disk/volume.ts";
 import { GrowingDiskFile } from "./growing-file.ts";
 
-export function snapshotPathOf(directory: string, name: string): string {
-  return join(directory, SNAPSHOT_PREFIX + name);
+export function blockFilePathOf(directory: string, name: string): string {
+  return join(directory, BLOCK_FILE_PREFIX + name);
 }
 
 /** The running storage that uses the directory. */
@@ -27,9 +27,9 @@ interface Owner {
   noteFailure(error: unknown): void;
 }
 
-export function snapshotDirectory(directory: string, owner?: Owner): Directory {
+export function blockDirectory(directory: string, owner?: Owner): Directory {
   const databasePath = join(directory, DATABASE_FILE);
-  const pathOf = (name: string) => snapshotPathOf(directory, name);
+  const pathOf = (name: string) => blockFilePathOf(directory, name);
   /** The files that could not be removed during a loss. The next removal includes them. */
   const unwanted = new Set<string>();
 
@@ -68,7 +68,7 @@ export function snapshotDirectory(directory: string, owner?: Owner): Directory {
     damaged,
     list() {
       const what = `${directory} can't be read`;
-      const paths = withAdvice(() => snapshotsIn(directory), { directory, what });
+      const paths = withAdvice(() => blockFilesIn(directory), { directory, what });
       return paths.map((path) => path.slice(pathOf("").length));
     },
     remove(name) {

@@ -1,7 +1,7 @@
-/** The format of a snapshot file; see src/core/replication/follower/BULK.md. */
+/** The format of a block file; see src/core/replication/follower/BULK.md. */
 import { crc32 } from "node:zlib";
 import { type Directory, StorageError } from "../../contracts/interfaces/storage.ts";
-import type { SnapshotFile } from "../../contracts/protocol/group-record.ts";
+import type { BlockFile } from "../../contracts/protocol/group-record.ts";
 import type { Entry } from "../../entries/formats/entry.ts";
 import { entriesIn } from "../../entries/formats/entry-block.ts";
 
@@ -13,14 +13,14 @@ const paddedLength = (blockBytes: number) =>
   SECTOR_BYTES * Math.ceil((HEADER_BYTES + blockBytes) / SECTOR_BYTES);
 
 /** The position of each file's last block, whose header has the checksum of the whole file. */
-const lastBlocks = new WeakMap<SnapshotFile, number>();
+const lastBlocks = new WeakMap<BlockFile, number>();
 
-export function emptyFile(group: number, number: number): SnapshotFile {
+export function emptyFile(group: number, number: number): BlockFile {
   return { group, name: `${number}`, bytes: 0, checksum: 0 };
 }
 
 /** Returns the bytes that append these blocks to a file, and the file that results. */
-export function withBlocks(file: SnapshotFile, blocks: readonly Uint8Array[]) {
+export function withBlocks(file: BlockFile, blocks: readonly Uint8Array[]) {
   let { bytes, checksum } = file;
   let lastBlock = bytes;
   const parts = blocks.flatMap((block) => {
@@ -32,18 +32,18 @@ export function withBlocks(file: SnapshotFile, blocks: readonly Uint8Array[]) {
     bytes += length;
     return [header, block, new Uint8Array(length - HEADER_BYTES - block.length)];
   });
-  const longer: SnapshotFile = { ...file, bytes, checksum };
+  const longer: BlockFile = { ...file, bytes, checksum };
   lastBlocks.set(longer, lastBlock);
   return { parts, longer };
 }
 
 /** Verifies and yields the entries of a file. */
-export function* readSnapshotFile(file: SnapshotFile, directory: Directory): Generator<Entry> {
+export function* readBlockFile(file: BlockFile, directory: Directory): Generator<Entry> {
   for (const block of readBlocks(file, directory)) yield* entriesIn(block);
 }
 
 /** Verifies and yields the blocks of a file. Each step opens the file anew. */
-export function* readBlocks(file: SnapshotFile, directory: Directory): Generator<Uint8Array> {
+export function* readBlocks(file: BlockFile, directory: Directory): Generator<Uint8Array> {
   const { name, bytes, checksum: last } = file;
   let checksum = 0;
   let lastBlock = 0;
@@ -66,7 +66,7 @@ export function* readBlocks(file: SnapshotFile, directory: Directory): Generator
  * Throws if one of these files is missing or truncated. Call it before removing unused files,
  * because the operator may need an unused file to repair such damage.
  */
-export function checkLengths(files: readonly SnapshotFile[], directory: Directory): void {
+export function checkLengths(files: readonly BlockFile[], directory: Directory): void {
   for (const { name, bytes } of files) directory.read(name, bytes - 1, 1);
 }
 
@@ -74,7 +74,7 @@ export function checkLengths(files: readonly SnapshotFile[], directory: Director
  * Whether a restart would miss or refuse this file. A faithful copy is as good as the original,
  * because these files are opened for each access. Throws StorageError if the file can't be read.
  */
-export function isLost(file: SnapshotFile, directory: Directory): boolean {
+export function isLost(file: BlockFile, directory: Directory): boolean {
   const position = lastBlocks.get(file);
   try {
     checkLengths([file], directory);

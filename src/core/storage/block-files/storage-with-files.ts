@@ -1,5 +1,5 @@
 /**
- * Adds snapshot files to a storage of rows; see src/core/replication/follower/BULK.md.
+ * Adds block files to a storage of rows; see src/core/replication/follower/BULK.md.
  *
  * A failed commit may have reached the disk. Its retry must begin with the same changes, as the
  * journal's does, so that it writes the same bytes to the same places.
@@ -14,23 +14,24 @@ import type {
   Naming,
 } from "../../contracts/interfaces/file-checkpoint.ts";
 import {
+  type BlockFiles,
   type Directory,
   FILES_GROUP,
   type FileCheckpoints,
   type GroupChange,
   type RowStorage,
-  type SnapshotFiles,
   type Storage,
   StorageError,
   type StoredGroup,
 } from "../../contracts/interfaces/storage.ts";
-import { emptyRecord, type SnapshotFile } from "../../contracts/protocol/group-record.ts";
+import { type BlockFile, emptyRecord } from "../../contracts/protocol/group-record.ts";
 import type { Entry } from "../../entries/formats/entry.ts";
 import type { Replica } from "../../entries/replica.ts";
+import { BLOCK_FILE_PREFIX } from "../database/data-directory.ts";
 import { FileSpace } from "../space/file-space.ts";
 import { CheckpointChoice, type CheckpointCosts } from "./checkpoint-choice.ts";
 import { bytesOf, CheckpointFiles } from "./checkpoint-files.ts";
-import { checkLengths, emptyFile, isLost, readSnapshotFile, withBlocks } from "./file-format.ts";
+import { checkLengths, emptyFile, isLost, readBlockFile, withBlocks } from "./file-format.ts";
 
 export interface FileOptions {
   /** How many copies of the data one save writes to the same disk. Checkpoints leave that room. */
@@ -40,12 +41,12 @@ export interface FileOptions {
   readonly blockBytes?: number;
 }
 
-/** Snapshot files by group. */
-type Files = Map<number, SnapshotFile>;
+/** Block files by group. */
+type Files = Map<number, BlockFile>;
 
-export class StorageWithFiles implements Storage, SnapshotFiles {
+export class StorageWithFiles implements Storage, BlockFiles {
   readonly durable = true;
-  readonly files: SnapshotFiles = this;
+  readonly files: BlockFiles = this;
   readonly directory: Directory;
   readonly space: FileSpace | undefined;
   readonly checkpoints: FileCheckpoints | undefined;
@@ -84,7 +85,7 @@ export class StorageWithFiles implements Storage, SnapshotFiles {
     return groups.flatMap((stored) => {
       const file = this.adopted.get(stored.group);
       if (stored.group === FILES_GROUP) return [];
-      return { ...stored, file: file && readSnapshotFile(file, this.directory) };
+      return { ...stored, file: file && readBlockFile(file, this.directory) };
     });
   }
 
@@ -95,7 +96,7 @@ export class StorageWithFiles implements Storage, SnapshotFiles {
 
   staged(group: number): Iterable<Entry> {
     const file = this.#staged.get(group);
-    return file === undefined ? this.#rows.staged(group) : readSnapshotFile(file, this.directory);
+    return file === undefined ? this.#rows.staged(group) : readBlockFile(file, this.directory);
   }
 
   writeRows(group: number, entries: readonly Entry[]): void {
@@ -106,10 +107,10 @@ export class StorageWithFiles implements Storage, SnapshotFiles {
     } catch (error) {
       const lackingBytes = -this.directory.spareBytes();
       if (!(error instanceof StorageError) || lackingBytes <= 0) throw error;
-      // Warn the operator not to delete the snapshot file, which is large and looks temporary.
+      // Warn the operator not to delete the block file, which is large and looks temporary.
       const advice =
-        "Keep the snapshot files, which hold data. The node merges and removes them by itself, " +
-        `for which it needs up to ${size(lackingBytes)} more.`;
+        `Keep the files ${BLOCK_FILE_PREFIX}N, which hold data. The node merges and removes them ` +
+        `by itself, for which it needs up to ${size(lackingBytes)} more.`;
       throw new StorageError(`${error.message} ${advice}`, { cause: error });
     }
   }
@@ -118,7 +119,7 @@ export class StorageWithFiles implements Storage, SnapshotFiles {
     return this.#rows.awaitsSync?.() === true;
   }
 
-  release({ group, name }: SnapshotFile): void {
+  release({ group, name }: BlockFile): void {
     this.checkpoints?.end();
     invariant(this.adopted.get(group)?.name === name, "only the current file is released");
     const adopted = new Map([...this.adopted].filter(([other]) => other !== group));
@@ -158,7 +159,7 @@ export class StorageWithFiles implements Storage, SnapshotFiles {
     const keptBytes = rowBytes + this.#savedCopies * bytesOf(groups);
     const hasRoom = (bytes: number) => this.directory.spareBytes() >= bytes + keptBytes;
     if (!hasRoom(bytesOf(groups))) return undefined;
-    const withFiles = (files: readonly SnapshotFile[]): Files =>
+    const withFiles = (files: readonly BlockFile[]): Files =>
       new Map([...this.adopted, ...files.map((file) => [file.group, file] as const)]);
     return new CheckpointFiles({
       sources: groups.map(({ group, replica }) => {
@@ -187,7 +188,7 @@ export class StorageWithFiles implements Storage, SnapshotFiles {
   }
 
   /**
-   * Commits changes that involve snapshot files. It works on copies of the maps of files, so that a
+   * Commits changes that involve block files. It works on copies of the maps of files, so that a
    * failure changes no state that the retry needs.
    */
   #commitWithFiles(changes: readonly GroupChange[]): void {
@@ -246,7 +247,7 @@ export class StorageWithFiles implements Storage, SnapshotFiles {
     for (const name of new Set(names).difference(this.#usedNames)) this.directory.remove(name);
   }
 
-  #append(file: SnapshotFile, blocks: readonly Uint8Array[]): SnapshotFile {
+  #append(file: BlockFile, blocks: readonly Uint8Array[]): BlockFile {
     const { parts, longer } = withBlocks(file, blocks);
     const synced = INJECTED_BUG !== "file-unsynced";
     this.directory.write(file.name, { position: file.bytes, parts, synced });

@@ -1,8 +1,8 @@
-/** Decides by cost whether a span goes into snapshot files or rows; see ../FILE-CHECKPOINTS.md. */
+/** Decides by cost whether a span goes into block files or rows; see ../FILE-CHECKPOINTS.md. */
 import type { SpanChanges } from "../../contracts/interfaces/file-checkpoint.ts";
 import type { Replica } from "../../entries/replica.ts";
 
-/** The CPU time of each step, as a multiple of the time to write one byte of a snapshot file. */
+/** The CPU time of each step, as a multiple of the time to write one byte of a block file. */
 export interface CheckpointCosts {
   readonly row: number;
   readonly rowByte: number;

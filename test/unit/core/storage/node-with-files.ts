@@ -1,4 +1,4 @@
-/** A storage with snapshot files, together with the replicas and the row writer of a node. */
+/** A storage with block files, together with the replicas and the row writer of a node. */
 import { randomBelow } from "#base/random.ts";
 import { runAtOnce } from "#base/scheduling/time-slice.ts";
 import { type GroupChange, levelChange } from "#core/contracts/interfaces/storage.ts";
@@ -7,8 +7,11 @@ import { toBlock } from "#core/entries/formats/entry-block.ts";
 import { Replica } from "#core/entries/replica.ts";
 import { RowWriter } from "#core/replication/node/row-writer.ts";
 import { contentsOf } from "#core/replication/replica-contents.ts";
-import { snapshotDirectory } from "#core/storage/snapshots/snapshot-directory.ts";
-import { type FileOptions, StorageWithFiles } from "#core/storage/snapshots/snapshot-files.ts";
+import { blockDirectory } from "#core/storage/block-files/block-directory.ts";
+import {
+  type FileOptions,
+  StorageWithFiles,
+} from "#core/storage/block-files/storage-with-files.ts";
 import { openSqliteStorage } from "#core/storage/sqlite.ts";
 import type { DiskStorage, SqliteOptions } from "#core/storage/sqlite-storage.ts";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
@@ -39,7 +42,7 @@ export interface NodeOptions extends Partial<SqliteOptions>, FileOptions {
   readonly watched?: WatchedCheckpoints | undefined;
 }
 
-export class SnapshotNode {
+export class NodeWithFiles {
   readonly rows: DiskStorage;
   readonly files: StorageWithFiles;
   readonly clock = new VirtualClock();
@@ -51,7 +54,7 @@ export class SnapshotNode {
   constructor(directory: string, options: NodeOptions = {}) {
     this.rows = openSqliteStorage({ directory, nodeId: "node", ...options });
     if (this.rows.fileCheckpoints) options.watched?.watch(this.rows.fileCheckpoints);
-    this.files = new StorageWithFiles(this.rows, snapshotDirectory(directory, this.rows), options);
+    this.files = new StorageWithFiles(this.rows, blockDirectory(directory, this.rows), options);
     this.files.replicaOf = (number) => this.groups.get(number)?.replica;
     const { logger } = recordedLog();
     this.#writer = new RowWriter({ ...this, logger, settings: { catchUpBytes: 600 } });

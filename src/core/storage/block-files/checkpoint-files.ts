@@ -1,4 +1,4 @@
-/** Writes the snapshot files of one checkpoint from memory; see ../FILE-CHECKPOINTS.md. */
+/** Writes the block files of one checkpoint from memory; see ../FILE-CHECKPOINTS.md. */
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
 import type { FileCheckpoint, Naming } from "../../contracts/interfaces/file-checkpoint.ts";
 import {
@@ -6,7 +6,7 @@ import {
   type GrowingFile,
   StorageError,
 } from "../../contracts/interfaces/storage.ts";
-import type { SnapshotFile } from "../../contracts/protocol/group-record.ts";
+import type { BlockFile } from "../../contracts/protocol/group-record.ts";
 import { ascendingBlocks } from "../../entries/bug-effects.ts";
 import type { Replica } from "../../entries/replica.ts";
 import { isLost, withBlocks } from "./file-format.ts";
@@ -16,7 +16,7 @@ const MEASURED_EVERY_BYTES = 4 * 1024 * 1024;
 
 export interface CheckpointParts {
   /** The files, which are still empty, each with the replica that it gets. */
-  readonly sources: readonly { readonly file: SnapshotFile; readonly replica: Replica }[];
+  readonly sources: readonly { readonly file: BlockFile; readonly replica: Replica }[];
   readonly directory: Directory;
   readonly blockBytes: number | undefined;
   /** Returns the group's replica, unless it has anything that the log lacks. */
@@ -24,8 +24,8 @@ export interface CheckpointParts {
   /** Whether the disk has room for this many more bytes of the files, and for their rows. */
   hasRoom(bytes: number): boolean;
   onSynced(): void;
-  naming(files: readonly SnapshotFile[]): Naming;
-  adopted(files: readonly SnapshotFile[]): void;
+  naming(files: readonly BlockFile[]): Naming;
+  adopted(files: readonly BlockFile[]): void;
 }
 
 export class CheckpointFiles implements FileCheckpoint {
@@ -33,7 +33,7 @@ export class CheckpointFiles implements FileCheckpoint {
   readonly bytes: number;
   readonly #parts: CheckpointParts;
   readonly #steps = this.#writing();
-  readonly #complete: SnapshotFile[] = [];
+  readonly #complete: BlockFile[] = [];
   /** The files that are not durable yet. */
   readonly #open = new Set<GrowingFile>();
   #writtenBytes = 0;

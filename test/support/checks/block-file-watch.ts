@@ -1,7 +1,7 @@
-/** Notices snapshot files in a data directory, however briefly they exist. */
+/** Notices block files in a data directory, however briefly they exist. */
 import { mkdirSync, watch } from "node:fs";
 
-export function watchSnapshotFiles(directory: string) {
+export function watchBlockFiles(directory: string) {
   mkdirSync(directory, { recursive: true, mode: 0o700 });
   const files = { appeared: false, [Symbol.dispose]: () => watcher.close() };
   const watcher = watch(directory, (_, name) => {

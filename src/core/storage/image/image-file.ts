@@ -2,7 +2,7 @@
  * The *image*: a dump of a node's in-memory replicas, which a clean stop leaves beside the database
  * to speed up the next start; see DESIGN.md. The directory must be locked and the database closed.
  * Nothing is synced, because an image counts only if it is whole and has the hash of the database
- * and its snapshot files.
+ * and its block files.
  */
 
 import { closeSync, openSync, readSync } from "node:fs";
@@ -11,7 +11,7 @@ import { modeLike } from "#base/files/private.ts";
 import { named } from "#base/text/terms.ts";
 import { isPresent } from "#base/tolerate.ts";
 import { Replica } from "../../entries/replica.ts";
-import { imagePathOf, logPathsOf, removeImage, snapshotsIn } from "../database/data-directory.ts";
+import { blockFilesIn, imagePathOf, logPathsOf, removeImage } from "../database/data-directory.ts";
 import { walBytes } from "../database/wal.ts";
 import { ampleBytesIn } from "../disk/volume.ts";
 import { FRAME_BYTES, FrameReader, FrameWriter, NoImage } from "./image-stream.ts";
@@ -96,7 +96,7 @@ function* hashDatabase(path: string): Generator<undefined, number> {
     throw new NoImage("The database was not closed cleanly.");
   }
   let hash = 0n;
-  for (const file of [path, ...snapshotsIn(dirname(path)).sort()])
+  for (const file of [path, ...blockFilesIn(dirname(path)).sort()])
     hash = yield* hashFile(file, hash);
   return Number(hash);
 }
