@@ -59,7 +59,7 @@ export interface Network {
    */
   connect(address: string, events: ConnectEvents): Link;
   /**
-   * Calls `send` immediately and bundles the messages that it sends on each link of this process.
+   * Calls `send` immediately and bundles the messages that it sends on each link of this network.
    * All have been sent when this returns. A network that gains nothing from bundling omits it.
    */
   readonly together?: (send: () => void) => void;

@@ -122,7 +122,7 @@ export class LoadingPort implements Disposable {
 
   #createStandIn() {
     const settings = { ...this.#options.settings, ...ALONE };
-    const network = createWebSocketNetwork({ sent() {}, received() {} });
+    const network = createWebSocketNetwork();
     const parts = { settings, network, clock: this.#clock, logger: silentLogger };
     const node: Node = new Node({
       ...parts,

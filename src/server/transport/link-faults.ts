@@ -74,6 +74,12 @@ export class LinkFaults {
     return new FaultySocket(socket, this.#routeTo(address).outbound);
   }
 
+  /** Wraps a socket that another node has opened. Faults apply once `leadsTo` names that node. */
+  aroundAccepted(accepted: Socket): { socket: Socket; leadsTo(address: string): void } {
+    const socket = new FaultySocket(accepted, new Direction());
+    return { socket, leadsTo: (address) => socket.join(this.#routeTo(address).outbound) };
+  }
+
   /** Wraps a local socket that delivers data from the node at this address. */
   aroundBack(socket: Socket, address: string): Socket {
     return new FaultySocket(socket, this.#routeTo(address).back);
@@ -95,13 +101,18 @@ interface Packet {
 
 class FaultySocket implements Socket {
   readonly #socket: Socket;
-  readonly #direction: Direction;
+  #direction: Direction;
   #packets: Packet[] = [];
   #bytes = 0;
   #cancelTimer: Cancel | undefined;
 
   constructor(socket: Socket, direction: Direction) {
     this.#socket = socket;
+    this.#direction = direction;
+  }
+
+  /** Follows another direction's rule from now on. Nothing may be queued. */
+  join(direction: Direction): void {
     this.#direction = direction;
   }
 

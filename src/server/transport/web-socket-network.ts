@@ -4,230 +4,95 @@
  */
 
 import type { Server, ServerWebSocket } from "bun";
-import { FrameError } from "#base/encoding/codec.ts";
 import { seenFrom } from "#base/endpoints/loopback.ts";
 import { DialError, dialDirectly, noteDialedBy, whyClosed } from "#base/net/dial.ts";
 import { EXCUSED_MS_MAX } from "#base/scheduling/long-work.ts";
-import type { PeerMessage } from "#core/contracts/protocol/messages.ts";
 import { REFUSED } from "#core/contracts/protocol/protocol.ts";
-import type { AcceptLink, CloseCause, Link, LinkEvents, Network } from "#core/links/network.ts";
-import { bundleFrames, unbundleFrames } from "./frame-bundle.ts";
-import { decodeFrame, FrameEncoder } from "./frames.ts";
+import type { AcceptLink, ConnectEvents, Network } from "#core/links/network.ts";
+import { FrameEncoder } from "./frames.ts";
 import type { LinkFaults } from "./link-faults.ts";
 import { FRAME_BYTES_MAX, type Socket } from "./socket.ts";
+import { Bundler, type LinkMeter, type LinkParts, SocketLink } from "./socket-link.ts";
 import { WebSocketClient } from "./web-socket-client.ts";
-
-const CLOSE_PROTOCOL_ERROR = 1002;
-const CLOSE_NORMAL = 1000;
-/** The maximum length of a close frame's reason. Sockets throw if it is longer. */
-const REASON_BYTES_MAX = 123;
-
-/** Approximate size limit of a bundle. Larger ones would gain nothing. */
-const HELD_BYTES_MAX = 64 * 1024;
-
-/** The links that are holding frames until `together` returns; undefined outside `together`. */
-let holding: SocketLink[] | undefined;
-
-function together(send: () => void): void {
-  if (holding !== undefined) {
-    send();
-    return;
-  }
-  holding = [];
-  try {
-    send();
-  } finally {
-    const links = holding;
-    holding = undefined;
-    for (const link of links) {
-      link.flush();
-    }
-  }
-}
-
-/** Counts the message bytes that links send and receive. */
-export interface LinkMeter {
-  sent(bytes: number): void;
-  received(bytes: number): void;
-}
 
 const NO_METER: LinkMeter = { sent() {}, received() {} };
 
-class SocketLink implements Link {
-  /**
-   * The socket is replaced when the connection opens, and when it is wrapped to apply link faults.
-   */
-  socket: Socket;
-  readonly #encoder: FrameEncoder;
-  readonly #meter: LinkMeter;
-  events: LinkEvents | undefined;
-  receivedBytes = 0;
-  #closed = false;
-  #held: Uint8Array<ArrayBuffer>[] | undefined;
-  #heldBytes = 0;
-
-  constructor(socket: Socket, encoder: FrameEncoder, meter: LinkMeter) {
-    this.socket = socket;
-    this.#encoder = encoder;
-    this.#meter = meter;
-  }
-
-  send(message: PeerMessage): number {
-    // Also drop messages while the link is still opening, because its socket would throw.
-    if (this.#closed || this.socket.readyState !== WebSocket.OPEN) {
-      return 0;
-    }
-    const frame = this.#encoder.encode(message, HELD_BYTES_MAX);
-    if (holding === undefined || frame.length > HELD_BYTES_MAX) {
-      this.flush();
-      this.#put(frame);
-    } else {
-      this.#hold(frame, holding);
-    }
-    return frame.length;
-  }
-
-  #hold(frame: Uint8Array<ArrayBuffer>, links: SocketLink[]): void {
-    if (this.#held === undefined) {
-      this.#held = [frame];
-      links.push(this);
-    } else {
-      this.#held.push(frame);
-    }
-    this.#heldBytes += frame.length;
-    if (this.#heldBytes > HELD_BYTES_MAX) {
-      this.flush();
-    }
-  }
-
-  flush(): void {
-    const frames = this.#held;
-    if (frames !== undefined) {
-      this.#held = undefined;
-      this.#heldBytes = 0;
-      this.#put(bundleFrames(frames));
-    }
-  }
-
-  #put(bytes: Uint8Array<ArrayBuffer>): void {
-    this.#meter.sent(bytes.length);
-    this.socket.send(bytes);
-  }
-
-  close(reason: string, resets = false): void {
-    this.#end(CLOSE_NORMAL, reason, resets);
-  }
-
-  /** Handles received data. Malformed data closes the link. */
-  received(data: unknown): void {
-    if (this.#closed) {
-      return;
-    }
-    try {
-      if (!(data instanceof Uint8Array)) {
-        throw new FrameError("expected binary data, but received text");
-      }
-      this.#meter.received(data.length);
-      for (const frame of unbundleFrames(data)) {
-        // Handling an earlier frame may have closed the link.
-        if (!this.#closed) {
-          this.receivedBytes += frame.length;
-          this.events?.message(decodeFrame(frame));
-        }
-      }
-    } catch (error) {
-      if (!(error instanceof FrameError)) {
-        throw error;
-      }
-      this.#end(CLOSE_PROTOCOL_ERROR, error.message);
-    }
-  }
-
-  transferring(readBytes?: number): void {
-    if (!this.#closed) this.events?.transferring?.(readBytes);
-  }
-
-  /** Handles a close by the peer or the network. */
-  gone(reason: string, cause?: CloseCause): void {
-    if (!this.#closed) {
-      this.#closed = true;
-      this.#held = undefined;
-      this.events?.closed(reason, cause);
-    }
-  }
-
-  #end(code: number, reason: string, resets = false): void {
-    if (this.#closed) {
-      return;
-    }
-    this.flush();
-    this.#closed = true;
-    this.socket.close(code, cutToFit(reason));
-    // A frozen peer never answers a close frame, so discard what is queued for it.
-    if (code === CLOSE_NORMAL) {
-      this.socket.terminate(resets);
-    }
-    this.events?.closed(reason);
-  }
+interface NetworkParts extends LinkParts {
+  readonly faults: LinkFaults | undefined;
 }
 
-/**
- * Truncates a reason at a character boundary to fit a close frame. Part of it may come from a peer.
- */
-function cutToFit(reason: string): string {
-  const { read } = new TextEncoder().encodeInto(reason, new Uint8Array(REASON_BYTES_MAX));
-  return reason.slice(0, read);
+/** Both ends of a node's links. They share one object, because `together` covers both. */
+export interface WebSocketNetwork extends Network {
+  /** Creates the server side: `upgrade` for requests to PEER_PATH, and `handlers` for Bun.serve. */
+  peerSockets(accept: AcceptLink): ReturnType<typeof createPeerSockets>;
 }
 
 /** Creates a network that dials nodes by URL (`http://host:port`). `faults` injects link faults. */
-export function createWebSocketNetwork(meter: LinkMeter = NO_METER, faults?: LinkFaults): Network {
-  const encoder = new FrameEncoder();
-
+export function createWebSocketNetwork(meter = NO_METER, faults?: LinkFaults): WebSocketNetwork {
+  const parts = { encoder: new FrameEncoder(), bundler: new Bundler(), meter, faults };
   return {
-    together,
-    connect(address, events) {
-      const search = new AbortController();
-      const link = new SocketLink(searching(search), encoder, meter);
-      link.events = events;
-      // Dial directly, not through the relay that injects faults into HTTP requests. A link applies
-      // faults in its own socket.
-      const dial = () => dialDirectly(address, search.signal, events.advanced);
-      const dialed = faults?.canDial(address, search.signal).then(dial) ?? dial();
-      const fail = (error: NodeJS.ErrnoException) => {
-        if (error instanceof DialError) events.refused?.(error.message);
-        if (error.code === "ECONNREFUSED") link.gone(REFUSED, "refused");
-        else link.gone(whyNoLink(error));
-      };
-      dialed.then((connection) => {
-        if (search.signal.aborted) {
-          connection.destroy();
-          return;
-        }
-        const socket = new WebSocketClient(connection, address, {
-          opened: () => events.opened(link),
-          refused: events.refused,
-          transferring: (readBytes) => link.transferring(readBytes),
-          message: (bytes) => link.received(bytes),
-          closed(reason, cause) {
-            if (reason === undefined) void whyClosed(address, connection).then(fail);
-            else link.gone(reason, cause);
-          },
-        });
-        link.socket = faults?.around(socket, address) ?? socket;
-      }, fail);
-      return link;
-    },
+    together: parts.bundler.together,
+    connect: (address, events) => new DialedSocket(address, events, parts).link,
+    peerSockets: (accept) => createPeerSockets(accept, parts),
   };
 }
 
-/** A placeholder for the socket until the connection is open. */
-function searching(search: AbortController): Socket {
-  return {
-    readyState: WebSocket.CONNECTING,
-    send() {},
-    close: () => search.abort(),
-    terminate() {},
-  };
+/** The socket of a link that this node dials. Closing it before it connects ends the attempt. */
+class DialedSocket implements Socket {
+  readonly link: SocketLink;
+  readonly #attempt = new AbortController();
+  /** Undefined until the TCP connection is open. */
+  #connected: Socket | undefined;
+
+  constructor(address: string, events: ConnectEvents, parts: NetworkParts) {
+    const { faults } = parts;
+    const { signal } = this.#attempt;
+    const link = new SocketLink(this, parts, () => events);
+    this.link = link;
+    // Dial directly, not through the relay that injects faults into HTTP requests. A link applies
+    // faults in its own socket.
+    const dial = () => dialDirectly(address, signal, events.advanced);
+    const dialed = faults?.canDial(address, signal).then(dial) ?? dial();
+    const fail = (error: NodeJS.ErrnoException) => {
+      if (error instanceof DialError) events.refused?.(error.message);
+      if (error.code === "ECONNREFUSED") link.gone(REFUSED, "refused");
+      else link.gone(whyNoLink(error));
+    };
+    dialed.then((connection) => {
+      if (signal.aborted) {
+        connection.destroy();
+        return;
+      }
+      const client = new WebSocketClient(connection, address, {
+        opened: () => events.opened(link),
+        refused: events.refused,
+        transferring: (readBytes) => link.transferring(readBytes),
+        message: (bytes) => link.received(bytes),
+        closed(reason, cause) {
+          if (reason === undefined) void whyClosed(address, connection).then(fail);
+          else link.gone(reason, cause);
+        },
+      });
+      this.#connected = faults?.around(client, address) ?? client;
+    }, fail);
+  }
+
+  get readyState(): number {
+    return this.#connected?.readyState ?? WebSocket.CONNECTING;
+  }
+
+  send(frame: Uint8Array<ArrayBuffer>): void {
+    this.#connected?.send(frame);
+  }
+
+  close(code: number, reason: string): void {
+    if (this.#connected === undefined) this.#attempt.abort();
+    else this.#connected.close(code, reason);
+  }
+
+  terminate(resets?: boolean): void {
+    this.#connected?.terminate(resets);
+  }
 }
 
 /**
@@ -240,25 +105,35 @@ function whyNoLink(error: NodeJS.ErrnoException): string {
 }
 
 /**
- * Translates the address in the peer's first message, `hello`, to the address as seen from this
- * machine. Later messages go directly to `events`.
+ * Creates the link of a connection that another node has opened. That node's first message,
+ * `hello`, names its address, which is translated to the address as seen from this machine.
  */
-function greetedFrom(
-  ip: string,
-  events: LinkEvents,
-  link: SocketLink,
-  faults: LinkFaults | undefined,
-): LinkEvents {
-  return {
-    message(message) {
-      link.events = events;
-      if (message.type !== "hello") return events.message(message);
-      if (faults !== undefined) link.socket = faults.around(link.socket, message.address);
-      noteDialedBy(message.address, { ip, instance: message.instance });
-      events.message({ ...message, address: seenFrom(ip, message.address) });
-    },
-    closed: (reason) => events.closed(reason),
-  };
+function acceptedLink(
+  socket: ServerWebSocket<PeerSocketData>,
+  accept: AcceptLink,
+  parts: NetworkParts,
+): SocketLink {
+  const ip = socket.remoteAddress;
+  const faulty = parts.faults?.aroundAccepted(socket);
+  let hasSpoken = false;
+  return new SocketLink(faulty?.socket ?? socket, parts, (link) => {
+    const events = accept(link);
+    return {
+      message(message) {
+        const isGreeting = !hasSpoken && message.type === "hello";
+        hasSpoken = true;
+        if (!isGreeting) return events.message(message);
+        faulty?.leadsTo(message.address);
+        noteDialedBy(message.address, { ip, instance: message.instance });
+        events.message({ ...message, address: seenFrom(ip, message.address) });
+      },
+      transferring() {
+        // Pings alone must not keep a link open whose peer never says who it is.
+        if (hasSpoken) events.transferring?.();
+      },
+      closed: (reason) => events.closed(reason),
+    };
+  });
 }
 
 /** The data that the HTTP server keeps for each upgraded connection. */
@@ -266,13 +141,7 @@ export interface PeerSocketData {
   link: SocketLink | undefined;
 }
 
-/** Creates the server side: `upgrade` for requests to PEER_PATH, and `handlers` for Bun.serve. */
-export function createPeerSockets(
-  accept: AcceptLink,
-  meter: LinkMeter = NO_METER,
-  faults?: LinkFaults,
-) {
-  const encoder = new FrameEncoder();
+function createPeerSockets(accept: AcceptLink, parts: NetworkParts) {
   const handlers = {
     maxPayloadLength: FRAME_BYTES_MAX,
     // The node detects silence itself, well before this timeout.
@@ -283,9 +152,7 @@ export function createPeerSockets(
     closeOnBackpressureLimit: true,
     perMessageDeflate: false,
     open(socket: ServerWebSocket<PeerSocketData>) {
-      const link = new SocketLink(socket, encoder, meter);
-      socket.data.link = link;
-      link.events = greetedFrom(socket.remoteAddress, accept(link), link, faults);
+      socket.data.link = acceptedLink(socket, accept, parts);
     },
     message(socket: ServerWebSocket<PeerSocketData>, data: string | Buffer) {
       socket.data.link?.received(data);

@@ -5,7 +5,7 @@ import type { AcceptLink } from "#core/links/network.ts";
 import { Connections } from "#server/http/connections.ts";
 import { listen } from "#server/http/server/server.ts";
 import { endServer } from "#server/serving/process.ts";
-import { createPeerSockets } from "#server/transport/web-socket-network.ts";
+import { createWebSocketNetwork } from "#server/transport/web-socket-network.ts";
 
 /** What `createApp` and `createControllerApp` return. */
 interface App {
@@ -41,7 +41,7 @@ export class HttpServer {
 
   /** `accept` receives links from other nodes; a controller has none. */
   constructor(requestMsMax: number, accept?: AcceptLink) {
-    const peers = accept && createPeerSockets(accept);
+    const peers = accept && createWebSocketNetwork().peerSockets(accept);
     this.#server = listen({
       host: "127.0.0.1",
       port: 0,

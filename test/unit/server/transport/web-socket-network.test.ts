@@ -7,10 +7,9 @@ import { PEER_PATH } from "#core/contracts/interfaces/forward-port.ts";
 import type { AcceptLink } from "#core/links/network.ts";
 import { FrameEncoder } from "#server/transport/frames.ts";
 import { FRAME_BYTES_MAX } from "#server/transport/socket.ts";
+import type { LinkMeter } from "#server/transport/socket-link.ts";
 import {
-  createPeerSockets,
   createWebSocketNetwork,
-  type LinkMeter,
   type PeerSocketData,
 } from "#server/transport/web-socket-network.ts";
 import { rawServer } from "../../../fuzz/raw-server.ts";
@@ -24,8 +23,8 @@ import { hasLinux } from "../../../support/runner/needs.ts";
 import { waitUntil } from "../../../support/runner/wait-until.ts";
 import { describeNetwork, RecordingEnd, recordInto } from "./network-contract.ts";
 
-function serve(accept: AcceptLink, meter?: LinkMeter) {
-  const peers = createPeerSockets(accept, meter);
+function serve(accept: AcceptLink, network = createWebSocketNetwork()) {
+  const peers = network.peerSockets(accept);
   return Bun.serve<PeerSocketData>({
     hostname: "127.0.0.1",
     port: 0,
@@ -43,9 +42,10 @@ async function dialUntilClosed(port: number | undefined): Promise<RecordingEnd> 
 }
 
 describeNetwork("WebSockets", async (accept) => {
-  const server = serve(accept);
+  const network = createWebSocketNetwork();
+  const server = serve(accept, network);
   return {
-    network: createWebSocketNetwork(),
+    network,
     address: `http://127.0.0.1:${server.port}`,
     nowhere: `http://127.0.0.1:${freePort()}`,
     stop: () => server.stop(true),
@@ -59,7 +59,7 @@ test.each([
   ["127.0.0.1", "http://127.0.0.1:5000"],
 ])("a peer from %s named http://127.0.0.1:5000 is at %s", (remoteAddress, address) => {
   const accepted = new RecordingEnd();
-  const { handlers } = createPeerSockets(() => accepted);
+  const { handlers } = createWebSocketNetwork().peerSockets(() => accepted);
   const socket = { remoteAddress, data: {} } as ServerWebSocket<PeerSocketData>;
   handlers.open(socket);
   const hello = helloOf("n");
@@ -75,7 +75,7 @@ test("the bytes sent by one end equal those received by the other, also for bund
   const server = serve((link) => {
     accepted.link = link;
     return accepted;
-  }, far);
+  }, createWebSocketNetwork(far));
   const end = new RecordingEnd();
   const network = createWebSocketNetwork(near);
   network.connect(`http://127.0.0.1:${server.port}`, end);
