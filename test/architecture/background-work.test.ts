@@ -74,7 +74,7 @@ const TIMERS = {
   "core/storage/etcd/client.ts": 1,
   "core/watching/change-stream.ts": 1,
   "core/watching/waiters.ts": 1,
-  "core/worker/watching/cluster-snapshot.ts": 1,
+  "core/worker/watching/cluster-backup.ts": 1,
   "core/worker/watching/lagging.ts": 1,
   "core/worker/watching/sources.ts": 1,
   "server/http/kv/shared-digest.ts": 1,

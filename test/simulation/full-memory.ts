@@ -104,7 +104,7 @@ export class FullMemory {
     });
   }
 
-  /** The reads make the nodes exchange the marks of keys. */
+  /** The reads make the nodes exchange the usage codes of keys. */
   #useCache(): void {
     const anyKey = () => storedKey(CACHE_DATABASE, `page${between(this.#random, 1, PAGES.all)}`);
     const keys = new Set(Array.from({ length: PAGES.perWrite }, anyKey));

@@ -7,7 +7,7 @@ import type { Random } from "#base/random.ts";
 import type { KvService } from "#core/contracts/interfaces/service.ts";
 import { transactionOf } from "#core/contracts/requests/transaction.ts";
 import { createStream } from "#playground/simulation/draw.ts";
-import { CALL_MARKS } from "#server/redis/commands/scripting/functions.ts";
+import { CALL_TAGS } from "#server/redis/commands/scripting/functions.ts";
 import { Libraries } from "#server/redis/functions/libraries.ts";
 import { libraryOf } from "../redis/function-corpus.ts";
 import { between, chance, pick, untilNextMs } from "./draw.ts";
@@ -99,7 +99,7 @@ export class FunctionClients<M extends NodeMachine> {
 
   #call(library: Versions, partition: number, done: (version?: number) => void): void {
     const { name, acknowledged, inDoubt } = library;
-    const script = { sha: CALL_MARKS.any + name, source: "", sendsSource: false };
+    const script = { sha: CALL_TAGS.any + name, source: "", sendsSource: false };
     const transaction = { ...transactionOf({ ...asScript([]), args: ["0"], script }), partition };
     const call = async ({ service }: Parts) => (await service.execute(transaction)).results[0];
     this.#send(call, (result) => {

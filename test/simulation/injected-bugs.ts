@@ -144,9 +144,9 @@ const FORWARDING_BUGS = {
   "record-after-conditions": "the preconditions of a retry are checked before its record",
   "failure-unrecorded": "a retry that fails leaves no record, so a late attempt applies",
   "no-op-unrecorded": "a retry that writes nothing leaves no record, so a late attempt applies",
-  "serial-outdated": "an attempt runs although its slot has the record of a later request",
+  "serial-outdated": "an attempt runs although its retry ID has the record of a later request",
   "refused-in-doubt": "a client gets an unrecorded refusal after an attempt was lost",
-  "slot-freed-in-doubt": "a slot is reused while its request is still being retried",
+  "id-freed-in-doubt": "a retry ID is reused while its request is still being retried",
   "probe-skipped":
     "shared writes are sent again alone although their lost attempt may have applied",
 } satisfies Descriptions;

@@ -45,7 +45,7 @@ describe.if(isAvailable).each(FORMATS)("a directory of redis-server 0.8 with %s"
       const { directory, dump } = await usedDirectory(flags, signal);
       await using node = await start(directory, flags);
       expect(await dumpServer(node.port, UNORDERED)).toEqual(dump);
-      // No client writes here, so only the old release's marks tell whether a save is due.
+      // No client writes here, so only the old release's flag files tell whether a save is due.
       expect(await node.stop()).toMatchObject({ code: 0 });
       // Files that counted as another program's would have replaced the data, or been preserved.
       expect(foldersIn(directory, "kvnode-data-")).toEqual([]);

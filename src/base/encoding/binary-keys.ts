@@ -168,28 +168,28 @@ export function keyIn(members: ReadonlyMap<string, string>): string {
  * Marks a cursor that has a key in base64. It starts with the highest code point, which Unicode
  * reserves for a program's internal use.
  */
-const CURSOR_MARK = "\u{10ffff}base64:";
+const CURSOR_TAG = "\u{10ffff}base64:";
 
 /**
  * Encodes a position among the keys as valid text, such as a listing's `next`. The cursor of a text
  * key is the key itself.
  */
 export function toKeyCursor(position: string): string {
-  if (!isBinaryKey(position) && !position.includes(CURSOR_MARK)) return position;
+  if (!isBinaryKey(position) && !position.includes(CURSOR_TAG)) return position;
   if ([...position.slice(-2)].at(-1) !== PAST_ALL_KEYS) {
-    return CURSOR_MARK + keyToBase64Url(position);
+    return CURSOR_TAG + keyToBase64Url(position);
   }
   // The position is past all keys with some prefix. Earlier releases do not decode this cursor, and
-  // take it as a literal key. That works too, because CURSOR_MARK makes it sort after the keys with
+  // take it as a literal key. That works too, because CURSOR_TAG makes it sort after the keys with
   // the prefix.
   const prefix = position.slice(0, -1);
-  return `${isBinaryKey(prefix) ? "" : prefix}${CURSOR_MARK}${keyToBase64Url(prefix)}~`;
+  return `${isBinaryKey(prefix) ? "" : prefix}${CURSOR_TAG}${keyToBase64Url(prefix)}~`;
 }
 
 export function fromKeyCursor(cursor: string): string {
-  const at = cursor.lastIndexOf(CURSOR_MARK);
+  const at = cursor.lastIndexOf(CURSOR_TAG);
   const isPast = cursor.endsWith("~");
   if (at === -1 || (at > 0 && !isPast)) return cursor;
-  const key = keyFromBase64(cursor.slice(at + CURSOR_MARK.length, isPast ? -1 : undefined));
+  const key = keyFromBase64(cursor.slice(at + CURSOR_TAG.length, isPast ? -1 : undefined));
   return key === undefined ? cursor : key + (isPast ? PAST_ALL_KEYS : "");
 }

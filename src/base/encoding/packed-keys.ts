@@ -6,7 +6,7 @@
 import { FIRST_ESCAPE, isEscape } from "./binary-keys.ts";
 import { createTextBytes, isUtf8Between, type TextBytes } from "./utf8.ts";
 
-const MARK = 0xff;
+const TAG = 0xff;
 
 /**
  * Encodes the key at `start`, and returns the number of bytes written. The buffer must have room
@@ -21,7 +21,7 @@ function writeEscaped(key: string, to: TextBytes, start: number): number {
   let at = start;
   for (const character of key) {
     const code = character.charCodeAt(0);
-    if (isEscape(code)) at = to.writeUInt16BE((MARK << 8) | (code - FIRST_ESCAPE), at);
+    if (isEscape(code)) at = to.writeUInt16BE((TAG << 8) | (code - FIRST_ESCAPE), at);
     else if (code < 0x80) to[at++] = code;
     else at += to.utf8Write(character, at, to.length - at);
   }
@@ -35,7 +35,7 @@ export function packKey(key: string): Uint8Array {
 
 export function readKey(bytes: TextBytes, start: number, end: number): string {
   const text = bytes.utf8Slice(start, end);
-  // MARK is invalid UTF-8 and decodes to U+FFFD, so only a text with that character can have
+  // TAG is invalid UTF-8 and decodes to U+FFFD, so only a text with that character can have
   // escapes.
   return text.includes("\ufffd") ? readEscaped(bytes, start, end) : text;
 }
@@ -44,7 +44,7 @@ function readEscaped(bytes: TextBytes, start: number, end: number): string {
   const parts: string[] = [];
   let from = start;
   for (let at = start; at + 1 < end; at++) {
-    if (bytes[at] !== MARK) continue;
+    if (bytes[at] !== TAG) continue;
     if (at > from) parts.push(bytes.utf8Slice(from, at));
     parts.push(String.fromCharCode(FIRST_ESCAPE + (bytes[++at] as number)));
     from = at + 1;
@@ -57,7 +57,7 @@ export function unitsOfKey(bytes: Uint8Array, start: number, end: number): numbe
   let units = 0;
   for (let at = start; at < end; at++) {
     const byte = bytes[at] as number;
-    if (byte === MARK) at += 1;
+    if (byte === TAG) at += 1;
     // The first of four bytes starts a surrogate pair, and 10xxxxxx continues a character.
     else if (byte >= 0xf0) units += 1;
     if (byte >> 6 !== 0b10) units += 1;
@@ -70,7 +70,7 @@ export function isPackedKey(bytes: TextBytes, start: number, end: number): boole
   if (isUtf8Between(bytes, start, end)) return true;
   let from = start;
   for (let at = start; at + 1 < end; at++) {
-    if (bytes[at] !== MARK) continue;
+    if (bytes[at] !== TAG) continue;
     if (!isUtf8Between(bytes, from, at)) return false;
     from = ++at + 1;
   }

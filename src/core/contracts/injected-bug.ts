@@ -111,7 +111,7 @@ export type InjectedBug =
   | "no-op-unrecorded"
   | "serial-outdated"
   | "refused-in-doubt"
-  | "slot-freed-in-doubt"
+  | "id-freed-in-doubt"
   | "probe-skipped"
   | "outlives-client"
   | "draws-clients"

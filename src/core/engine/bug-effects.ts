@@ -6,14 +6,14 @@ import { chunkSize } from "../entries/collections/member-chunks.ts";
 import { isMemberKey } from "../entries/collections/member-entry.ts";
 import type { Write } from "../entries/formats/entry.ts";
 import { checkConditions } from "./conditions.ts";
-import { isSlotKey } from "./once/slot-record.ts";
+import { isRetryKey } from "./once/retry-record.ts";
 import type { View } from "./view.ts";
 
 const NOBODY: Waiter = { committed() {}, indeterminate() {} };
 
 /** Moves the writes that precede a forwarded write's record to a batch of their own. */
 export function proposeBeforeRecord(writes: Write[], leader: Proposer): void {
-  const at = writes.findIndex(({ key }) => isSlotKey(key));
+  const at = writes.findIndex(({ key }) => isRetryKey(key));
   if (at > 0) leader.propose(writes.splice(0, at), NOBODY);
 }
 

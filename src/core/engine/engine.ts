@@ -9,7 +9,7 @@ import { INJECTED_BUG } from "../contracts/injected-bug.ts";
 import type { Engine, Recovery } from "../contracts/interfaces/engine.ts";
 import type { Proposer } from "../contracts/interfaces/proposer.ts";
 import type { Operation } from "../contracts/requests/operations.ts";
-import type { SlotUse } from "../contracts/requests/retry-slot.ts";
+import type { RetryIdUse } from "../contracts/requests/retry-id.ts";
 import type { Timing } from "../contracts/requests/timing.ts";
 import type {
   InDoubtRequest,
@@ -160,7 +160,7 @@ class LeaderEngine implements Engine {
     return this.#parts.waiters.start(wait);
   }
 
-  received(receipt: SlotUse): void {
+  received(receipt: RetryIdUse): void {
     this.#parts.receipts.add(receipt);
   }
 

@@ -7,7 +7,7 @@ import { isCollection } from "../entries/formats/value.ts";
 import { databaseOf } from "../entries/keys/databases.ts";
 import { FUNCTIONS_PREFIX, isInternal } from "../entries/keys/internal-keys.ts";
 import type { ByKey } from "./by-key.ts";
-import { isSlotKey } from "./once/slot-record.ts";
+import { isRetryKey } from "./once/retry-record.ts";
 import type { View } from "./view.ts";
 
 export interface Growth {
@@ -49,9 +49,9 @@ export function growthOf(
   for (const write of writes) {
     // Members are counted through their collection's metadata.
     if (isMemberKey(write.key)) continue;
-    // Skip the record of a retry slot. It replaces the slot's previous record, and a large reply is
-    // soon removed from it.
-    if (isSlotKey(write.key)) continue;
+    // Skip a retry record. It replaces the previous one of its ID, and a large reply
+    // is soon removed from it.
+    if (isRetryKey(write.key)) continue;
     if (isInternal(write.key) && !write.key.startsWith(FUNCTIONS_PREFIX)) {
       recordBytes += countedBytes(write);
     } else if (write.clientVersion === undefined) {

@@ -8,7 +8,7 @@ import { INJECTED_BUG } from "../contracts/injected-bug.ts";
 import type { Recovery } from "../contracts/interfaces/engine.ts";
 import type { Proposer } from "../contracts/interfaces/proposer.ts";
 import type { Operation } from "../contracts/requests/operations.ts";
-import { RecordedRefusal, type SlotAttempt } from "../contracts/requests/retry-slot.ts";
+import { RecordedRefusal, type RetryIdAttempt } from "../contracts/requests/retry-id.ts";
 import type { Timing } from "../contracts/requests/timing.ts";
 import {
   keysIn,
@@ -30,7 +30,13 @@ import {
   remember,
 } from "./once/request-record.ts";
 import { forgotten } from "./once/retention.ts";
-import { OUTDATED, putSlot, recordedReply, slotKeyOf, storedSerial } from "./once/slot-record.ts";
+import {
+  OUTDATED,
+  putRetryRecord,
+  recordedReply,
+  retryKeyOf,
+  storedSerial,
+} from "./once/retry-record.ts";
 import { mayWrite, readsKey, runRequest } from "./operations/table.ts";
 import type { KeyFilter, Request, RequestOutcome } from "./request.ts";
 import { assignVersion, type DraftResult } from "./results.ts";
@@ -67,8 +73,8 @@ export class TransactionRequest implements Request {
   readonly #answer = Promise.withResolvers<TransactionAnswer>();
   /** The last sequence number that was readable when the request ran. */
   #from = 0;
-  /** The key of the retry slot's record. Empty unless the transaction was forwarded. */
-  readonly #slotKey: string;
+  /** The key of the retry record. Empty unless the transaction was forwarded. */
+  readonly #retryKey: string;
   /**
    * The undeclared keys that earlier, discarded runs have used. The request queues for them too.
    */
@@ -94,7 +100,7 @@ export class TransactionRequest implements Request {
     this.#transaction = transaction;
     this.#leader = leader;
     this.#recovery = recovery;
-    this.#slotKey = transaction.attempt ? slotKeyOf(transaction.attempt) : "";
+    this.#retryKey = transaction.attempt ? retryKeyOf(transaction.attempt) : "";
   }
 
   get answer(): Promise<TransactionAnswer> {
@@ -127,7 +133,7 @@ export class TransactionRequest implements Request {
   readsOnly(test: KeyFilter): boolean {
     const { conditions, operations, once } = this.#transaction;
     if (once !== undefined && !allPass(recordKeysOf(once), test)) return false;
-    if (this.isInDoubt && INJECTED_BUG !== "record-uncommitted" && !test.passes(this.#slotKey)) {
+    if (this.isInDoubt && INJECTED_BUG !== "record-uncommitted" && !test.passes(this.#retryKey)) {
       return false;
     }
     if (INJECTED_BUG === "decided-on-uncommitted") return true;
@@ -225,20 +231,20 @@ export class TransactionRequest implements Request {
   }
 
   #record(reply: string, view: View): void {
-    const { serial } = this.#transaction.attempt as SlotAttempt;
-    putSlot(this.#slotKey, { serial, reply }, view, this.#leader);
+    const { serial } = this.#transaction.attempt as RetryIdAttempt;
+    putRetryRecord(this.#retryKey, { serial, reply }, view, this.#leader);
   }
 
   /**
    * Adopts the recorded outcome of an earlier attempt, and returns whether there was one. If that
    * outcome was an error, throws it.
    */
-  #replays(attempt: SlotAttempt, view: View): boolean {
+  #replays(attempt: RetryIdAttempt, view: View): boolean {
     if (INJECTED_BUG === "record-ignored") return false;
     const { replica } = this.#leader;
-    const isInBatch = view.written(this.#slotKey) !== undefined;
+    const isInBatch = view.written(this.#retryKey) !== undefined;
     const isUsual = !this.isInDoubt && !isInBatch;
-    if (isUsual && (storedSerial(replica, this.#slotKey) ?? 0) < attempt.serial) return false;
+    if (isUsual && (storedSerial(replica, this.#retryKey) ?? 0) < attempt.serial) return false;
     const reply = recordedReply(attempt, view, this.#leader);
     if (reply === undefined) return false;
     if (!this.isInDoubt) throw OUTDATED;
@@ -250,7 +256,7 @@ export class TransactionRequest implements Request {
     this.#results = results;
     this.#wrote = wrote;
     if (wrote && !isInBatch) {
-      const version = versionOf(replica.header(this.#slotKey) as Entry);
+      const version = versionOf(replica.header(this.#retryKey) as Entry);
       this.#earlier = { results, version, required: this.#leader.writeQuorum };
     }
     return true;

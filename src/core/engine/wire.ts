@@ -99,7 +99,7 @@ export const TRANSACTION: Codec<Transaction> = {
     if (partition !== undefined) to.count(partition);
     if (client !== undefined) to.count(client);
     if (attempt === undefined) return;
-    to.text(attempt.slot);
+    to.text(attempt.retryId);
     to.count(attempt.serial);
     DOUBT.write(to, attempt.doubtMs);
   },
@@ -124,7 +124,7 @@ export const TRANSACTION: Codec<Transaction> = {
       client: is & IS.client ? from.count() : undefined,
       attempt:
         is & IS.attempt
-          ? { slot: from.name(), serial: from.count(), doubtMs: DOUBT.read(from) }
+          ? { retryId: from.name(), serial: from.count(), doubtMs: DOUBT.read(from) }
           : undefined,
     };
   },
@@ -155,7 +155,7 @@ const HAS = {
 } as const;
 
 /**
- * Writes a result without its key. The records of retry slots hold the same bytes, so this is a
+ * Writes a result without its key. Retry records hold the same bytes, so this is a
  * stored format.
  */
 export function writeResult(
@@ -231,7 +231,7 @@ export const ANSWER: Codec<TransactionAnswer> = {
 };
 
 const ATTEMPT = optional(
-  fields<Attempt>({ slot: NAME, serial: COUNT, resumes: FLAG, doubtMs: DOUBT }),
+  fields<Attempt>({ retryId: NAME, serial: COUNT, resumes: FLAG, doubtMs: DOUBT }),
 );
 const COLLECTION_TYPE = oneOf(COLLECTION_TYPES);
 const TIMEOUT = optional(NUMBER);

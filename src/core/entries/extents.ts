@@ -5,7 +5,7 @@
  * with a sequence number above the page's range, and are never applied.
  */
 import { hasIds, hasPositions } from "#base/keyspace/collection-types.ts";
-import { GROUP_MARK } from "./collections/group-records.ts";
+import { GROUP_TAG } from "./collections/group-records.ts";
 import { chunkOf, membersIn } from "./collections/member-chunks.ts";
 import { idOfMember, isMemberKey, prefixOf } from "./collections/member-entry.ts";
 import { parseMetadata } from "./collections/metadata.ts";
@@ -27,7 +27,7 @@ export function withExtents(entries: readonly Entry[], upTo: number, replica: Re
   const extents = [...new Set(removals.map(({ key }) => idOfMember(key)))].flatMap((id) => {
     const owner = replica.getStored(replica.collections.ownerOf(id) ?? prefixOf(id));
     if (owner === undefined || !isCollection(owner.type)) return [];
-    const end = hasIds(owner.type) ? GROUP_MARK : hasPositions(owner.type) ? AFTER_ALL : undefined;
+    const end = hasIds(owner.type) ? GROUP_TAG : hasPositions(owner.type) ? AFTER_ALL : undefined;
     const value = joinFields(end === undefined ? [] : extentOf(owner, end, replica));
     const version = { epoch: owner.epoch, sequence: upTo + 1 };
     return [{ key: prefixOf(id), value, type: "bytes" as const, ...version }];

@@ -48,7 +48,7 @@ export interface ListOptions extends KeyRange {
 export class Replica extends ReplicaReads {
   readonly removals = new RemovalHistory();
   /**
-   * The usage marks for LRU eviction, set by `trackUsage`. Code that reads a key for a client must
+   * The usage codes for LRU eviction, set by `trackUsage`. Code that reads a key for a client must
    * report the read here.
    */
   usage: KeyUsage | undefined;

@@ -112,7 +112,7 @@ export function contentsOf(stored: StoredGroup): ReplicaContents {
   const { syncedEpoch: epoch, watermark, commitWatermark, partlyApplied = false } = record;
   replica.removals.keys.raise((record.rolledBack ?? record).watermark);
   replica.raiseHorizon(record.horizon ?? 0);
-  // Loading marks the keys as changed, although no client wrote them. Discard those marks.
+  // Loading marks the keys as changed, although no client wrote them. Undo that.
   replica.takeChangedKeys();
   return { epoch, replica, watermark, commitWatermark, partlyApplied };
 }

@@ -36,7 +36,7 @@ const AGE_PRECISION = 1 / 32;
 /** How many tombstones are examined at once, which takes about two milliseconds. */
 const EXAMINED_MAX = 131_072;
 
-interface Mark {
+interface Sample {
   readonly atMs: number;
   readonly commitWatermark: number;
 }
@@ -45,7 +45,7 @@ export class TombstoneLimits {
   readonly #options: TombstoneLimitsOptions;
   readonly #maxAgeMs: number;
   /** Samples of the commit watermark over time, oldest first; at most 1 / AGE_PRECISION + 2. */
-  readonly #marks: Mark[] = [];
+  readonly #samples: Sample[] = [];
   #nowMs = 0;
 
   constructor(options: TombstoneLimitsOptions) {
@@ -54,14 +54,14 @@ export class TombstoneLimits {
   }
 
   tick(nowMs: number, commitWatermark: number): void {
-    const marks = this.#marks;
+    const samples = this.#samples;
     this.#nowMs = nowMs;
-    const lastMs = marks.at(-1)?.atMs ?? Number.NEGATIVE_INFINITY;
+    const lastMs = samples.at(-1)?.atMs ?? Number.NEGATIVE_INFINITY;
     if (nowMs - lastMs >= this.#maxAgeMs * AGE_PRECISION) {
-      marks.push({ atMs: nowMs, commitWatermark });
+      samples.push({ atMs: nowMs, commitWatermark });
     }
-    while ((marks[1]?.atMs ?? nowMs) < nowMs - this.#maxAgeMs) {
-      marks.shift();
+    while ((samples[1]?.atMs ?? nowMs) < nowMs - this.#maxAgeMs) {
+      samples.shift();
     }
   }
 
@@ -72,7 +72,7 @@ export class TombstoneLimits {
    */
   exceededUpTo(replica: Replica, neededAbove: number): number {
     const bornByMs = this.#nowMs - this.#maxAgeMs;
-    const old = this.#marks.findLast(({ atMs }) => atMs <= bornByMs)?.commitWatermark ?? 0;
+    const old = this.#samples.findLast(({ atMs }) => atMs <= bornByMs)?.commitWatermark ?? 0;
     const exceeded = Math.max(old, this.#tooManyUpTo(replica, 1));
     return Math.max(Math.min(exceeded, neededAbove), this.#tooManyUpTo(replica, CATCH_UP_FACTOR));
   }

@@ -1,7 +1,7 @@
 /** What the error of one attempt says about its request. */
 
 import type { ErrorCode, KvError } from "#base/errors.ts";
-import { RecordedRefusal } from "../contracts/requests/retry-slot.ts";
+import { RecordedRefusal } from "../contracts/requests/retry-id.ts";
 
 export type AttemptOutcome =
   /**

@@ -1,5 +1,5 @@
 /** The forwarded requests of one partition that can be sent again when it has a new leader. */
-import { RetrySlots, type SlotRouter } from "./retry-slots.ts";
+import { type ReceiptRouter, RetryIds } from "./retry-ids.ts";
 
 export interface Flight {
   /** The URL that the request was sent to. */
@@ -13,12 +13,12 @@ export interface Flight {
 }
 
 export class InFlight {
-  readonly slots: RetrySlots;
+  readonly retryIds: RetryIds;
   readonly #flights: Flight[] = [];
   #target: unknown;
 
-  constructor(router: SlotRouter, partition: number) {
-    this.slots = new RetrySlots(router, partition, "writes");
+  constructor(router: ReceiptRouter, partition: number) {
+    this.retryIds = new RetryIds(router, partition, "writes");
   }
 
   add(flight: Flight): void {
@@ -41,10 +41,10 @@ export class InFlight {
    * Abandons the requests that went to another leader than `target`, because that old leader may be
    * frozen or cut off.
    */
-  moveTo(target: ReturnType<SlotRouter["target"]>): void {
+  moveTo(target: ReturnType<ReceiptRouter["target"]>): void {
     if (target === undefined) return;
     for (const flight of this.#flights.filter(({ to }) => to !== target)) flight.abandon();
-    if (target !== this.#target) this.slots.confirmAgain();
+    if (target !== this.#target) this.retryIds.confirmAgain();
     this.#target = target;
   }
 }

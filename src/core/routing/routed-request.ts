@@ -3,7 +3,7 @@
  *
  * If there is briefly no leader (during an election or handover, or while a node is down), the
  * request waits and is retried, so the client sees a slow response instead of an error. A write is
- * retried if it was definitely not applied, or if the leader records its outcome in a retry slot.
+ * retried if it was definitely not applied, or if the leader records its outcome under a retry ID.
  * After an outage, a write is attempted only while its client is still connected.
  */
 
@@ -16,7 +16,7 @@ import {
   type ForwardPort,
   type Sent,
 } from "../contracts/interfaces/forward-port.ts";
-import type { SlotAttempt, SlotUse } from "../contracts/requests/retry-slot.ts";
+import type { RetryIdAttempt, RetryIdUse } from "../contracts/requests/retry-id.ts";
 import type { Timing } from "../contracts/requests/timing.ts";
 import type { GroupLeader } from "../replication/leader/group-leader.ts";
 import { requestTimeoutOf } from "../replication/options.ts";
@@ -32,7 +32,7 @@ const PAUSE_MS_MAX = 100;
 
 /**
  * The leader is told to drop a recorded reply above this size. A smaller one stays until its retry
- * slot is used again, which saves a message.
+ * retry ID is used again, which saves a message.
  */
 const RELEASED_ABOVE_BYTES = 1_024;
 const LOST = { kind: "lost" } as const;
@@ -44,7 +44,7 @@ export interface LeaderCall<Request, Answer> {
   readonly repeats?: {
     /** Whether the request only reads, so that its outcome need not be recorded for retries. */
     onlyReads(request: Request): boolean;
-    withAttempt(request: Request, attempt: SlotAttempt): Request;
+    withAttempt(request: Request, attempt: RetryIdAttempt): Request;
     sizeOf(answer: Answer): number;
   };
   /** Set if `here` passes its rejections to `recovery` itself, which saves a promise. */
@@ -75,7 +75,7 @@ export class RoutedRequest<Request, Answer> implements Recovery<Answer>, CallSen
   #lastError: KvError | undefined;
   /** Created when the request leaves the fast path of a local leader. */
   #outcome: PromiseWithResolvers<Answer> | undefined;
-  #use: SlotUse | undefined;
+  #use: RetryIdUse | undefined;
   /** When the latest attempt began, or before the first one, when the request arrived. */
   #sentAtMs: number;
   /**
@@ -174,7 +174,7 @@ export class RoutedRequest<Request, Answer> implements Recovery<Answer>, CallSen
     return this.#timing?.isUnwanted(nowMs) === true;
   }
 
-  /** The fast path: a first attempt at this node's leader, which needs no timer and no slot. */
+  /** The fast path: a first attempt at this node's leader, which needs no timer and no retry ID. */
   #serveFirst(leader: GroupLeader): Promise<Answer> {
     try {
       const answer = this.#call.here(leader, this.#request, this.#timing, this);
@@ -269,10 +269,10 @@ export class RoutedRequest<Request, Answer> implements Recovery<Answer>, CallSen
     const { repeats } = this.#call;
     this.#sentAtMs = clock.nowMs();
     if (repeats === undefined || !this.#writes) return this.#request;
-    this.#use ??= this.#router.inFlight(this.#partition).slots.take();
-    const { slot, serial } = this.#use;
+    this.#use ??= this.#router.inFlight(this.#partition).retryIds.take();
+    const { retryId, serial } = this.#use;
     const doubtMs = this.#doubt && this.#sentAtMs - this.#doubt.sinceMs;
-    return repeats.withAttempt(this.#request, { slot, serial, doubtMs });
+    return repeats.withAttempt(this.#request, { retryId, serial, doubtMs });
   }
 
   #forward(): void {
@@ -344,7 +344,7 @@ export class RoutedRequest<Request, Answer> implements Recovery<Answer>, CallSen
   }
 
   #mayBeApplied(error: KvError): void {
-    if (INJECTED_BUG === "slot-freed-in-doubt" && this.#use && !this.#doubt) this.#giveBack(false);
+    if (INJECTED_BUG === "id-freed-in-doubt" && this.#use && !this.#doubt) this.#giveBack(false);
     const earlier = this.#doubt;
     this.#doubt = earlier
       ? { ...earlier, error: withoutVersion(earlier.error) }
@@ -394,7 +394,7 @@ export class RoutedRequest<Request, Answer> implements Recovery<Answer>, CallSen
   }
 
   #giveBack(releases: boolean): void {
-    this.#router.inFlight(this.#partition).slots.giveBack(this.#use as SlotUse, releases);
+    this.#router.inFlight(this.#partition).retryIds.giveBack(this.#use as RetryIdUse, releases);
   }
 }
 

@@ -15,7 +15,7 @@ import type {
   DeletePrefixOptions,
   DeleteStep,
 } from "../contracts/requests/prefixes.ts";
-import { sizeOfResults } from "../contracts/requests/retry-slot.ts";
+import { sizeOfResults } from "../contracts/requests/retry-id.ts";
 import { Timing } from "../contracts/requests/timing.ts";
 import {
   type InDoubtRequest,
@@ -46,10 +46,7 @@ import { SharedWrites } from "./shared-writes.ts";
 import type { Topology } from "./topology.ts";
 
 /** The requests for a range of keys, which may span partitions. */
-export type Ranges = Pick<
-  KvService,
-  "list" | "usage" | "watch" | "streamSnapshot" | "streamChanges"
->;
+export type Ranges = Pick<KvService, "list" | "usage" | "watch" | "streamBackup" | "streamChanges">;
 
 /** The requests about the node itself. */
 export type Admin = Omit<KvService, keyof Service | keyof Ranges> & { counters(): NodeCounters };
@@ -122,8 +119,8 @@ export class Service {
     here: (leader, transaction, timing, recovery) => {
       const paused = this.#topology.admitWrite();
       if (paused === undefined) return leader.engine.execute(transaction, timing, recovery);
-      // The transaction already has a retry slot, and routing it again would allocate a second
-      // slot. Instead, fail this attempt after the pause, so that its RoutedRequest retries.
+      // The transaction already has a retry ID, and routing it again would allocate a second
+      // one. Instead, fail this attempt after the pause, so that its RoutedRequest retries.
       if (this.#router && transaction.attempt) return paused.then(() => Promise.reject(PAUSED));
       // The leader may change during the pause, so the request is routed again.
       return this.#after(paused, this.execute.bind(this, transaction, timing), timing);

@@ -28,7 +28,7 @@ import {
 } from "./disk/disk-error.ts";
 import { FilesInUse } from "./disk/files-in-use.ts";
 import { withAdvice } from "./disk/refused-access.ts";
-import { removeTornMark } from "./disk/torn-mark.ts";
+import { removeTornFlag } from "./disk/torn-flag.ts";
 import { readMilestone, writeMilestone } from "./formats/milestone.ts";
 import { CONTROLLER_SCHEMA, setVersion, versionOf } from "./formats/schema.ts";
 import { unsharing } from "./startup/hard-links.ts";
@@ -78,7 +78,7 @@ export function openControllerStore(options: DirectoryOptions): ControllerFile {
       }
     });
     filesInUse.watchDirectoryOf(path);
-    removeTornMark(options.directory);
+    removeTornFlag(options.directory);
   } catch (error) {
     filesInUse.close();
     lock.release();

@@ -39,7 +39,7 @@ import {
   toStorageError,
 } from "./disk/disk-error.ts";
 import { FilesInUse } from "./disk/files-in-use.ts";
-import { removeTornMark } from "./disk/torn-mark.ts";
+import { removeTornFlag } from "./disk/torn-flag.ts";
 import type { Milestone } from "./formats/milestone.ts";
 import { recordFromJson } from "./formats/record-json.ts";
 import { spanBytesFor } from "./log/log-sizing.ts";
@@ -256,7 +256,7 @@ export class SqliteStorage implements DiskStorage {
         this.#commitToTables(connected, changes);
       }
       if (this.#logged.isCheckpointDue) this.#wake();
-      if (!this.#hasCommitted) this.#aside(() => removeTornMark(dirname(this.#opened.path)));
+      if (!this.#hasCommitted) this.#aside(() => removeTornFlag(dirname(this.#opened.path)));
       this.#hasCommitted = true;
       this.#isFull = false;
     } catch (thrown) {

@@ -5,9 +5,9 @@ import type { Held, HoldCall } from "../contracts/api/hold.ts";
 import type { ForwardPort } from "../contracts/interfaces/forward-port.ts";
 import type { UsageOptions } from "../contracts/requests/prefixes.ts";
 import type {
+  BackupStream,
   ReplicasWatch,
   ReplicasWatchOptions,
-  SnapshotStream,
   Watch,
   WatchOptions,
 } from "../contracts/requests/watch.ts";
@@ -22,7 +22,7 @@ import { listEverywhere, listLed } from "./listing.ts";
 import { noReplica } from "./refusals.ts";
 import type { TopologyParts, WorkerTopology } from "./topology.ts";
 import { readUsage } from "./usage.ts";
-import { ClusterSnapshot } from "./watching/cluster-snapshot.ts";
+import { ClusterBackup } from "./watching/cluster-backup.ts";
 import { ClusterWatch } from "./watching/cluster-watch.ts";
 import { OwnReplicas } from "./watching/own-replicas.ts";
 
@@ -38,7 +38,7 @@ export function ownRanges(parts: RangeParts): Ranges {
       return group.watches.watch(options);
     },
     usage: () => Promise.reject(notForwardable("usage")),
-    streamSnapshot: () => Promise.reject(notForwardable("backup")),
+    streamBackup: () => Promise.reject(notForwardable("backup")),
     streamChanges,
   };
 }
@@ -97,7 +97,7 @@ export function clusterRanges(parts: RangeParts, own: Ranges) {
     return watchAt(options, partitions, workersWith);
   }
 
-  async function streamSnapshot(): Promise<SnapshotStream> {
+  async function streamBackup(): Promise<BackupStream> {
     const partitions = topology.partitionsWith("");
     const primaries = () => new Set(partitions.flatMap((each) => primaryOf(each) ?? []));
     moments += 1;
@@ -107,7 +107,7 @@ export function clusterRanges(parts: RangeParts, own: Ranges) {
       return primary === undefined ? [] : [primary];
     });
     const options = { clock, partitions: partitions.length, id, watch, primaries, ask };
-    return { watch: new ClusterSnapshot(options), onProgress: watch.onProgress };
+    return { watch: new ClusterBackup(options), onProgress: watch.onProgress };
   }
 
   async function ask(to: string, call: HoldCall): Promise<Held | undefined> {
@@ -148,7 +148,7 @@ export function clusterRanges(parts: RangeParts, own: Ranges) {
     for (const each of watches) each.close();
   }
 
-  const streams = { watch, streamSnapshot, streamChanges, watchReplicas };
+  const streams = { watch, streamBackup, streamChanges, watchReplicas };
   return { ...clusterScans(parts, own), ...streams, hold, stop };
 }
 

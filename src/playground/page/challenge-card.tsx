@@ -29,7 +29,7 @@ export function ChallengeCard({ player }: { readonly player: ChallengePlayer }) 
       <p>{task}</p>
       {Object.entries(terms).map(([term, sentence]) => (
         <p key={term} class="definition">
-          <Marked text={sentence} pattern={new RegExp(`(${term})`, "i")} />
+          <Highlighted text={sentence} pattern={new RegExp(`(${term})`, "i")} />
         </p>
       ))}
       <ul class="goals" aria-label="Goals" hidden={!!player.trial}>
@@ -81,7 +81,7 @@ export function FaultyLines({ bug }: { readonly bug: string | undefined }) {
       <pre>
         {lines.map((line) => (
           <code key={line}>
-            <Marked text={line} pattern={/(INJECTED_BUG === ".*?")/} />
+            <Highlighted text={line} pattern={/(INJECTED_BUG === ".*?")/} />
           </code>
         ))}
       </pre>
@@ -90,6 +90,6 @@ export function FaultyLines({ bug }: { readonly bug: string | undefined }) {
   );
 }
 
-function Marked({ text, pattern }: { readonly text: string; readonly pattern: RegExp }) {
+function Highlighted({ text, pattern }: { readonly text: string; readonly pattern: RegExp }) {
   return <>{text.split(pattern).map((part, at) => (at === 1 ? <b key={at}>{part}</b> : part))}</>;
 }

@@ -4,7 +4,7 @@ import { Button } from "#server/console/parts/controls.tsx";
 import { Card } from "#server/console/parts/layout.tsx";
 import { type Findings, LIGHTS, type LightName } from "../course/lights.ts";
 
-const MARKS = { holds: ["✓", "good"], open: ["…", "held"], broken: ["✗", "bad"] } as const;
+const SYMBOLS = { holds: ["✓", "good"], open: ["…", "held"], broken: ["✗", "bad"] } as const;
 
 interface LightsProps {
   readonly findings: Findings;
@@ -26,8 +26,8 @@ export function LightsCard({ findings, lights, show }: LightsProps) {
           const { state = "holds", sentence = holds, proof = [] } = findings[light] ?? {};
           return (
             <li key={light} class={`is-${state}`}>
-              <span class={`tone-${MARKS[state][1]}`} role="img" aria-label={state}>
-                {MARKS[state][0]}
+              <span class={`tone-${SYMBOLS[state][1]}`} role="img" aria-label={state}>
+                {SYMBOLS[state][0]}
               </span>
               <p>
                 <strong>{title}</strong>

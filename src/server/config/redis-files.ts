@@ -7,7 +7,7 @@ import { shellWord } from "#base/text/words.ts";
 import { isPresent } from "#base/tolerate.ts";
 import type { GroupNodeSettings } from "./settings.ts";
 
-/** The append-only files come first, because they are more recent than a snapshot. */
+/** The append-only files come first, because they are more recent than an RDB file. */
 const NAMES = ["appendonlydir", "appendonly.aof", "dump.rdb"];
 
 /**

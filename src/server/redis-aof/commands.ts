@@ -79,12 +79,12 @@ export class CommandReader {
   }
 
   /** Reads a line such as `$5`. Returns undefined if the file ends within it. */
-  #header(mark: string): number | undefined {
+  #header(tag: string): number | undefined {
     this.#fill(HEADER_BYTES_MAX);
     const window = this.#window;
     const start = this.#at;
     if (start === window.length) return undefined;
-    if (window[start] !== mark) throw this.#damaged();
+    if (window[start] !== tag) throw this.#damaged();
     let number = 0;
     let at = start + 1;
     for (; at < start + HEADER_BYTES_MAX - 2; at++) {

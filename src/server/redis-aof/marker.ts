@@ -16,14 +16,14 @@ export function markerAt(offset: number): Buffer {
 }
 
 /** The size of an open file without its marker, and whether it has one. */
-export function dataEndOf(fd: number): { readonly end: number; readonly isMarked: boolean } {
+export function dataEndOf(fd: number): { readonly end: number; readonly hasMarker: boolean } {
   const { size } = fstatSync(fd);
   const tail = Buffer.alloc(Math.min(size, MARKER_BYTES_MAX));
   const start = size - tail.length;
   readSync(fd, tail, 0, tail.length, start);
   const at = tail.lastIndexOf("*");
-  const isMarked = at >= 0 && tail.subarray(at).equals(markerAt(start + at));
-  return { end: isMarked ? start + at : size, isMarked };
+  const hasMarker = at >= 0 && tail.subarray(at).equals(markerAt(start + at));
+  return { end: hasMarker ? start + at : size, hasMarker };
 }
 
 /**

@@ -12,7 +12,7 @@ import { KEY_TOO_LARGE, type Refusal, type UnsupportedRecord } from "../redis-fi
 import type { Call, ValueRecord } from "./scratch.ts";
 
 /** The tag that identifies a placeholder. It is random, so that no real value contains it. */
-const MARK = randomUUID();
+const TAG = randomUUID();
 export const PLACEHOLDER_BYTES_MAX = 512;
 /** How much of a long name is kept for messages. */
 const SHOWN_BYTES = 128;
@@ -23,16 +23,16 @@ const CARRIES_VALUE = /^(RENAMENX|MOVE|COPY)$/;
 export const SETS_STRINGS = /^(M?SET(NX)?|[MP]?SETEX|GETSET)$/;
 
 export function placeholderFor({ reason, valueBytes }: Refusal): string {
-  return MARK + JSON.stringify({ reason, valueBytes });
+  return TAG + JSON.stringify({ reason, valueBytes });
 }
 
 export function refusalIn(value: string | undefined): Refusal | undefined {
-  return value?.startsWith(MARK) ? JSON.parse(value.slice(MARK.length)) : undefined;
+  return value?.startsWith(TAG) ? JSON.parse(value.slice(TAG.length)) : undefined;
 }
 
 export function shortKey(key: string): string {
   if (key.length <= KEY_BYTES_MAX) return key;
-  return key.slice(0, SHOWN_BYTES) + MARK + Bun.SHA256.hash(key, "hex");
+  return key.slice(0, SHOWN_BYTES) + TAG + Bun.SHA256.hash(key, "hex");
 }
 
 export function withShortKeys(command: Call["command"], args: Args): Args {
@@ -56,7 +56,7 @@ export function* withoutPlaceholders(
 ): Generator<ValueRecord | UnsupportedRecord> {
   for (const record of records) {
     const { db, key, expiresAtMs } = record;
-    const isLong = key.startsWith(MARK, SHOWN_BYTES);
+    const isLong = key.startsWith(TAG, SHOWN_BYTES);
     const refusal = isLong ? KEY_TOO_LARGE : record.kind === "string" && refusalIn(record.value);
     if (!refusal) yield record;
     else if (record.kind === "string" || record.isFirst) {

@@ -43,7 +43,7 @@ export interface AppendOnlyState extends Disposable {
   /** How many bytes of an incomplete command or transaction were dropped from the last file. */
   readonly droppedBytes: number;
   /** Whether kvnode has marked the files as lacking writes. The marker itself is skipped. */
-  readonly isMarked: boolean;
+  readonly hasMarker: boolean;
   /** Yields each key once, with the databases in any order. It may be called again. */
   records(): Generator<RedisRecord>;
   /**
@@ -80,7 +80,7 @@ class Reading implements AppendOnlyState {
   hasCommands = false;
   replayedBytes = 0;
   droppedBytes = 0;
-  isMarked = false;
+  hasMarker = false;
   readonly #files: AppendOnlyFiles;
   readonly #options: AppendOnlyOptions & KeyspaceOptions;
   readonly #replay: Replay;
@@ -108,8 +108,8 @@ class Reading implements AppendOnlyState {
       const isBase = file === 0 && this.base !== undefined;
       if (isBase && !this.#rdbOptions.isPreamble) continue;
       const start = isBase ? (yield* readRdbInSteps(fd, this.#rdbOptions)).end : 0;
-      const { end, isMarked } = dataEndOf(fd);
-      this.isMarked ||= isMarked;
+      const { end, hasMarker } = dataEndOf(fd);
+      this.hasMarker ||= hasMarker;
       sections.set(file, yield* this.#scan({ fd, start, end }));
     }
     this.#file = 0;

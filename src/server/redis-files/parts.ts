@@ -1,6 +1,6 @@
 /** Divides the members of a collection into parts. */
 import { type CollectionType, hasIds } from "#base/keyspace/collection-types.ts";
-import { GROUP_MARK } from "#core/entries/collections/group-records.ts";
+import { GROUP_TAG } from "#core/entries/collections/group-records.ts";
 import type { CollectionMember } from "#core/entries/collections/member-entry.ts";
 import type { RedisRecord } from "./records.ts";
 
@@ -55,5 +55,5 @@ export function contentBytes(record: RedisRecord): number {
 
 /** A member's size for the value size limit. A stream's consumer group records are exempt. */
 export function valueBytesOf(type: CollectionType, { name, value }: CollectionMember): number {
-  return hasIds(type) && name.startsWith(GROUP_MARK) ? 0 : Math.max(name.length, value.length);
+  return hasIds(type) && name.startsWith(GROUP_TAG) ? 0 : Math.max(name.length, value.length);
 }

@@ -9,7 +9,7 @@ import {
   isMemberKey,
   sortKeyOf,
 } from "#core/entries/collections/member-entry.ts";
-import { parseMetadata, TTL_MARK } from "#core/entries/collections/metadata.ts";
+import { parseMetadata, TTL_TAG } from "#core/entries/collections/metadata.ts";
 import type { FlushMarks } from "#core/entries/flush-marks.ts";
 import type { Entry } from "#core/entries/formats/entry.ts";
 import { hasMetadata } from "#core/entries/formats/value.ts";
@@ -128,7 +128,7 @@ export class Snapshot implements Disposable {
   *#withMembers(metadata: string, records: Iterable<Step>): Generator<Step> {
     const { id, size, bytes, extra, isPacked } = parseMetadata(metadata);
     this.#id = id;
-    this.shape = { size, bytes, hasFieldTtls: this.#hasFieldTtls && extra === TTL_MARK };
+    this.shape = { size, bytes, hasFieldTtls: this.#hasFieldTtls && extra === TTL_TAG };
     yield* records;
     if (!isPacked) this.#doneIds.add(id);
   }

@@ -2,7 +2,7 @@
 import { bytesOfKey } from "#base/encoding/binary-keys.ts";
 import { type CollectionType, hasIds, hasPositions } from "#base/keyspace/collection-types.ts";
 import { SORTED_NAMES_MAX } from "#core/engine/types/member-order.ts";
-import { GROUP_MARK, RECORDS } from "#core/entries/collections/group-records.ts";
+import { GROUP_TAG, RECORDS } from "#core/entries/collections/group-records.ts";
 import { chunkOf, membersIn } from "#core/entries/collections/member-chunks.ts";
 import { type CollectionMember, prefixOf } from "#core/entries/collections/member-entry.ts";
 import { type Metadata, parseMetadata } from "#core/entries/collections/metadata.ts";
@@ -98,7 +98,7 @@ function* unpacked(replica: Source, { id, ends }: Metadata, isStream: boolean) {
       ? replica.membersBetween(prefixOf(id) + start, prefixOf(id) + start + end)
       : entriesOf(replica, prefixOf(id) + start, end);
   yield* chunkOf(ends?.head).all();
-  for (const entry of within("", isStream ? GROUP_MARK : AFTER_ALL)) {
+  for (const entry of within("", isStream ? GROUP_TAG : AFTER_ALL)) {
     yield* entry ? membersIn(entry) : [undefined];
   }
   yield* chunkOf(ends?.tail).all();

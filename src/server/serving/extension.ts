@@ -7,9 +7,9 @@ import type { Node } from "#core/replication/node/node.ts";
 import type { OldClock } from "#core/storage/migrations/clock-origin.ts";
 import type { RedisParts } from "../redis/session/parts.ts";
 import type { Origin } from "../redis-files/records.ts";
+import { removeFlagFiles } from "./flag-files.ts";
 import type { NodeStorage } from "./load-storage.ts";
 import type { LoadProgress } from "./loading-port.ts";
-import { removeMarks } from "./marks.ts";
 import type { ProcessParts } from "./process.ts";
 import type { Rescue, RescueFormat } from "./rescue.ts";
 
@@ -68,13 +68,13 @@ export interface Loading {
 }
 
 /**
- * Applies the extension's `wrap` to the storage. If there is no `wrap`, this removes the marker
- * files of `kvnode redis-server` instead. The next write would make the markers wrong, and nothing
+ * Applies the extension's `wrap` to the storage. If there is no `wrap`, this removes the flag
+ * files of `kvnode redis-server` instead. The next write would make them wrong, and nothing
  * else would remove them.
  */
 export function extendStorage(storage: NodeStorage, directory?: string, extension?: Extension) {
   if (extension?.wrap !== undefined) return extension.wrap(storage);
-  if (directory !== undefined) removeMarks(directory);
+  if (directory !== undefined) removeFlagFiles(directory);
   return storage;
 }
 

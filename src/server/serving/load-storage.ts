@@ -184,10 +184,10 @@ export async function loadStorage(options: LoadOptions): Promise<NodeStorage> {
   return { ...served, load: () => groups.splice(0) };
 }
 
-/** Even a small image is needed if it has the usage marks for eviction, which the rows lack. */
+/** Even a small image is needed if it has the usage codes for eviction, which the rows lack. */
 function needsImage(directory: string, replicas: Map<number, Replica>): boolean {
-  const hasMarks = replicas.values().some(({ usage, size }) => usage && size > 0);
-  return hasMarks || storedBytes(directory) >= LARGE_BYTES;
+  const hasUsageCodes = replicas.values().some(({ usage, size }) => usage && size > 0);
+  return hasUsageCodes || storedBytes(directory) >= LARGE_BYTES;
 }
 
 /** Adds the block files to the database, and guards all of them against a removal. */

@@ -112,7 +112,7 @@ export const TEXTS = listCodec(KEY, SMALLEST_TEXT_BYTES);
 
 export const USAGE = {
   databases: listCodec(UINT32, 4),
-  uses: listCodec(fields<KeyUse>({ key: KEY, mark: UINT32 }), SMALLEST_TEXT_BYTES + 4),
+  uses: listCodec(fields<KeyUse>({ key: KEY, code: UINT32 }), SMALLEST_TEXT_BYTES + 4),
 };
 
 export const IDENTITY = checked(

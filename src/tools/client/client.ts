@@ -85,7 +85,7 @@ export class Client {
 
   /**
    * Yields the members of a collection, or nothing if the key does not exist. Pages are fetched on
-   * demand, so the members are not a snapshot.
+   * demand, so the members are not those of one moment.
    */
   async *members(key: Bytes, options: MembersOptions = {}): AsyncGenerator<Member, void> {
     const { level = "linearizable", pageSize = 100 } = options;

@@ -141,7 +141,7 @@ async function keysForRedis(directory: string): Promise<string> {
   try {
     const options = { temporaryDirectory: directory, loadsTruncated: true };
     using state = await readAppendOnly(files, options);
-    return state.isMarked ? "refused" : wordOf([...state.records()]);
+    return state.hasMarker ? "refused" : wordOf([...state.records()]);
   } catch (error) {
     if (error instanceof RedisFileError) return "refused";
     throw error;

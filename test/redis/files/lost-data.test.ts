@@ -195,7 +195,7 @@ test("a hard-link copy brings back its save right after the next write", async (
   expect(await node.keysAtNextStart()).toBe("abc");
 });
 
-test("the next start loads the save even if no mark says that it is complete", async () => {
+test("the next start loads the save even if no flag file says that it is complete", async () => {
   await using node = await startWithCopies([]);
   await node.ask("SAVE");
   node.run("rm dir/kvnode-data/kvnode.in-* dir/kvnode-data/kvnode.db-wal");

@@ -69,14 +69,14 @@ async function lastSaveAt(port: number) {
   };
 }
 
-/** Undefined if the closing mark is missing. */
+/** Undefined if the closing delimiter is missing. */
 async function fileFrom(wire: Wire): Promise<Buffer | undefined> {
   wire.socket.resume();
   const text = await wire.rest();
-  const [head = "", mark = ""] = /^\n*\$EOF:(\w{40})\r\n/.exec(text) ?? [];
-  expect(mark).not.toBe("");
-  if (!text.endsWith(mark)) return undefined;
-  return Buffer.from(text.slice(head.length, -mark.length), "latin1");
+  const [head = "", delimiter = ""] = /^\n*\$EOF:(\w{40})\r\n/.exec(text) ?? [];
+  expect(delimiter).not.toBe("");
+  if (!text.endsWith(delimiter)) return undefined;
+  return Buffer.from(text.slice(head.length, -delimiter.length), "latin1");
 }
 
 describe.if(hasRedis())("in cluster mode,", () => {
@@ -142,7 +142,7 @@ describe.if(hasRedis())("in a group,", () => {
     expect(await lastSaveAt(portOf(follower))).toEqual(before);
   });
 
-  test("a slow client gets the data of one moment, and no mark if the leader dies", async () => {
+  test("a slow client gets the data of one moment, and no end if the leader dies", async () => {
     await fillLarge(portOf(leader));
     using slow = await stalledAt(portOf(follower));
     const leaving = await stalledAt(portOf(follower));

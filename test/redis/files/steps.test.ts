@@ -85,7 +85,7 @@ test("a save that is killed at any step leaves whole files, and loses no write",
   await node.stop();
   mock.restore();
   const ledger = ["sync kvnode.ledger.new", "rename kvnode.ledger", "sync kvnode-data"];
-  const ordered = steps.filter((step) => /^(sync|rename|remove|mark)/.test(step));
+  const ordered = steps.filter((step) => /^(sync|rename|remove|createEmpty)/.test(step));
   expect(
     ordered.map((step) =>
       step.replace(/ .*\/|\bappendonly\.aof\./g, (it) => (it[0] === " " ? " " : "")),
@@ -102,7 +102,7 @@ test("a save that is killed at any step leaves whole files, and loses no write",
       "remove 2.incr.aof",
     ],
     ...ledger,
-    ...["mark kvnode.in-rdb", "mark kvnode.in-aof", "sync kvnode-data"],
+    ...["createEmpty kvnode.in-rdb", "createEmpty kvnode.in-aof", "sync kvnode-data"],
   ]);
   for (const crash of crashes) {
     const [base = ""] = findAppendOnly(join(crash, "appendonlydir")).paths;

@@ -90,7 +90,7 @@ const keysIn = (directory: string) =>
     .records.map((record) => Reflect.get(record, "key"))
     .join("");
 const copiesIn = (directory: string) => foldersIn(directory, "kvnode-originals").sort();
-const isMarked = (directory: string) =>
+const hasMarker = (directory: string) =>
   Object.values(redisFilesIn(directory)).some((text) => text.includes("kvnode has later writes"));
 
 /** Runs `act` once, before the next step of this kind whose first path has this ending. */
@@ -248,7 +248,7 @@ describe("a removed file", () => {
       const killed = copyOf(node.directory);
       await node.stop();
       expect([node.warned("redis.files_replaced"), copiesIn(node.directory)]).toEqual([[], []]);
-      expect(isMarked(killed)).toBe(flags.length > 0);
+      expect(hasMarker(killed)).toBe(flags.length > 0);
       expect(await keysAtStart(killed, flags)).toBe("ab");
     },
   );
@@ -258,7 +258,7 @@ describe("a removed file", () => {
     runShell("mv appendonlydir away", node.directory);
     await node.ask("SET b 1");
     await node.operate("mv away appendonlydir");
-    expect(isMarked(node.directory)).toBeTrue();
+    expect(hasMarker(node.directory)).toBeTrue();
   });
 
   test("is a backup if it comes back after a later save", async () => {
@@ -384,7 +384,7 @@ test("a file stays known if it is touched, linked, copied or given another mode"
   const write = spyOn(disk, "write");
   await node.stop();
   expect([node.warned("redis.files_replaced"), write.mock.calls]).toEqual([[], []]);
-  expect(isMarked(node.directory)).toBeFalse();
+  expect(hasMarker(node.directory)).toBeFalse();
 });
 
 test("unchanged files are not read, and a stalled disk holds up no client or stop", async () => {

@@ -37,7 +37,7 @@ export interface Reader {
   readonly weight: number;
   /** It reads the node's own replica. */
   readonly isLocal?: boolean;
-  /** It needs one of the few slots for backups, which a stalled client may hold. */
+  /** It needs one of the few places for backups, which a stalled client may hold. */
   readonly isCopy?: boolean;
   /** It needs a single node, and room on its volume. */
   readonly isSave?: boolean;

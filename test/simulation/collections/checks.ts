@@ -4,7 +4,7 @@ import type { Engine } from "#core/contracts/interfaces/engine.ts";
 import type { Proposer } from "#core/contracts/interfaces/proposer.ts";
 import { createEngine } from "#core/engine/engine.ts";
 import type { Interpreter } from "#core/engine/interpreter.ts";
-import { parseMetadata, TTL_MARK } from "#core/entries/collections/metadata.ts";
+import { parseMetadata, TTL_TAG } from "#core/entries/collections/metadata.ts";
 import { typeAt } from "#core/entries/formats/body.ts";
 import { CHUNKED_ABOVE } from "#core/entries/formats/chunks.ts";
 import type { Write } from "#core/entries/formats/entry.ts";
@@ -76,7 +76,7 @@ export class CollectionChecks {
     const old = type === "hash" ? leader.replica.get(key) : undefined;
     if (old?.type !== "hash" || leader.isCommitted(old.sequence)) return;
     const { id, earliestMs, extra } = parseMetadata(old.value as string);
-    if (!String(value).startsWith(id) || (earliestMs === undefined && extra !== TTL_MARK)) return;
+    if (!String(value).startsWith(id) || (earliestMs === undefined && extra !== TTL_TAG)) return;
     this.#broken("collection", `the hash ${key} changes before its last write commits`, key);
   }
 

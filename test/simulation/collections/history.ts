@@ -62,7 +62,7 @@ export class History {
     engine.execute = (transaction, timing, recovery) => {
       if (!this.#concerns(transaction)) return execute(transaction, timing, recovery);
       const { operations, attempt } = transaction;
-      const id = attempt && `${attempt.slot} ${attempt.serial}`;
+      const id = attempt && `${attempt.retryId} ${attempt.serial}`;
       const arrival: Arrival = { epoch, operations, id, end: undefined };
       this.#arrivals.push(arrival);
       const answered = (answer: TransactionAnswer) => {

@@ -3,7 +3,7 @@
 import type { ReadSource } from "#core/contracts/interfaces/proposer.ts";
 import { MemberOrder } from "#core/engine/collections/member-order.ts";
 import {
-  GROUP_MARK,
+  GROUP_TAG,
   parentOf,
   parseRecord,
   RECORDS,
@@ -14,7 +14,7 @@ import {
   MEMBER_BYTES,
   type Metadata,
   parseMetadata,
-  TTL_MARK,
+  TTL_TAG,
 } from "#core/entries/collections/metadata.ts";
 import { nameOfId, parseHistory, splitId } from "#core/entries/collections/stream-entry.ts";
 import { CHUNK_BYTES, chunkKey, withChunksJoined } from "#core/entries/formats/chunks.ts";
@@ -58,7 +58,7 @@ export function readStored(replica: Replica, key: string): Stored | undefined {
   }
   const [head, tail] = [chunkOf(isPacked ? extra : ends?.head).all(), chunkOf(ends?.tail).all()];
   const members = [...head, ...entries.flatMap(membersIn), ...tail];
-  const records = type === "stream" ? stored(GROUP_MARK) : [];
+  const records = type === "stream" ? stored(GROUP_TAG) : [];
   const items = [...members, ...records].map((it) =>
     type === "list" ? it.value : [it.name, it.value].concat(`${it.expiresAtMs ?? ""}` || []),
   );
@@ -92,7 +92,7 @@ export function findMalformed(stored: Stored, all: readonly Stored[]): string | 
 function marksTtls({ metadata: { isPacked, earliestMs, extra }, members }: Stored): boolean {
   const times = members.flatMap(({ expiresAtMs }) => expiresAtMs ?? []);
   if (isPacked) return (earliestMs ?? Infinity) === Math.min(...times);
-  return times.length === 0 || extra === TTL_MARK;
+  return times.length === 0 || extra === TTL_TAG;
 }
 
 /** A string whose name or TTL has changed may be in one chunk of any size. */

@@ -41,7 +41,7 @@ export class ForwardedClients {
   readonly sums = { sharedWrites: 0, probes: 0 };
   readonly #world: ForwardingWorld;
   readonly #random: Random;
-  /** With two, a slot is reused for requests that do not wait for each other. */
+  /** With two, a retry ID is reused for requests that do not wait for each other. */
   readonly #ledgers: readonly [Ledger, Ledger];
   #working = true;
   #inFlight = 0;

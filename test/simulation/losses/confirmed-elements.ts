@@ -2,7 +2,7 @@
  * Checks what an election that loses writes may do to the contents of a collection. It knows only
  * the states that leaders had, and how far the survivors had confirmed them.
  */
-import { GROUP_MARK } from "#core/entries/collections/group-records.ts";
+import { GROUP_TAG } from "#core/entries/collections/group-records.ts";
 import { membersIn } from "#core/entries/collections/member-chunks.ts";
 import {
   type CollectionMember,
@@ -51,7 +51,7 @@ export class ConfirmedElements {
       .filter((entry) => entry.key.startsWith(prefix) && compareVersions(entry, confirmed) > 0)
       .map(({ key, value = "" }) => memberOf(key, value));
     const isRecord = ({ name }: CollectionMember) =>
-      shown.type === "stream" && name.startsWith(GROUP_MARK);
+      shown.type === "stream" && name.startsWith(GROUP_TAG);
     const members = given.filter((member) => !isRecord(member));
     const isChunked = shown.type === "list" || shown.type === "stream";
     const records = given.filter(isRecord);

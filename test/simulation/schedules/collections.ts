@@ -47,7 +47,7 @@ export function lateReceipt(stage: Stage): void {
 }
 
 /** A slot is used again before its last reply is released, and the new reply is lost. */
-export function slotReused(stage: Stage): void {
+export function retryIdReused(stage: Stage): void {
   const node = new RemoteWaiter(stage);
   node.pop(1);
   node.confirm(1);

@@ -61,8 +61,8 @@ export function lateLock(kind: Kind): (stage: Stage) => void {
   };
 }
 
-/** The first attempt arrives when its slot holds the record of the next request. */
-export function lateInReusedSlot(stage: Stage): void {
+/** The first attempt arrives when its retry ID holds the record of the next request. */
+export function lateUnderReusedId(stage: Stage): void {
   const deliver = overtakeFirstAttempt(stage, "append");
   stage.expectReply(stage.forward(1, "append"));
   deliver();

@@ -6,7 +6,7 @@ import { call, requestOf } from "../collections/workload.ts";
 import type { Stage } from "./stage.ts";
 
 const QUEUE = "forwarded";
-const SLOT = "remote/0";
+const RETRY_ID = "remote/0";
 const ELEMENTS = ["e1", "e2", "e3"];
 
 export class RemoteWaiter {
@@ -19,14 +19,14 @@ export class RemoteWaiter {
   }
 
   pop(serial: number, fate?: "reply lost"): void {
-    const attempt = { slot: SLOT, serial, resumes: false, doubtMs: undefined };
+    const attempt = { retryId: RETRY_ID, serial, resumes: false, doubtMs: undefined };
     const wait = { call: call("BLPOP", QUEUE, "0") as RedisCall, awaited: [QUEUE], attempt };
     const popped = this.#ask((to) => to.block({ ...wait, type: "list", timeoutMs: 100 }).answer);
     if (fate === undefined) this.#received.push(...popped);
   }
 
   confirm(serial: number): void {
-    this.#ask(async (engine) => void engine.received({ slot: SLOT, serial }));
+    this.#ask(async (engine) => void engine.received({ retryId: RETRY_ID, serial }));
   }
 
   awaitRelease(): void {

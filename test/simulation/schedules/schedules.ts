@@ -320,7 +320,7 @@ export const SCHEDULES = {
   },
   "popped-twice": { finds: "pop-unconfirmed", needs: THREE, play: collections.poppedTwice },
   "late-receipt": { finds: "receipt-outdated", needs: THREE, play: collections.lateReceipt },
-  "slot-reused": { finds: "release-overwrites", needs: THREE, play: collections.slotReused },
+  "retry-id-reused": { finds: "release-overwrites", needs: THREE, play: collections.retryIdReused },
   "late-attempt": { finds: "release-deletes", needs: THREE, play: collections.lateAttempt },
   "field-lost": { finds: "fields-removed-early", needs: THREE, play: collections.fieldLost },
   "deletion-lost": { finds: "cleaned-early", needs: THREE, play: collections.deletionLost },
@@ -365,14 +365,14 @@ export const SCHEDULES = {
     needs: THREE,
     play: forwarded.lateLock("try-lock"),
   },
-  "late-in-reused-slot": {
+  "late-under-reused-id": {
     finds: "serial-outdated",
     needs: THREE,
-    play: forwarded.lateInReusedSlot,
+    play: forwarded.lateUnderReusedId,
   },
   "leaderless-retry": { finds: "refused-in-doubt", needs: THREE, play: forwarded.leaderlessRetry },
   "between-attempts": {
-    finds: "slot-freed-in-doubt",
+    finds: "id-freed-in-doubt",
     needs: THREE,
     play: forwarded.betweenAttempts,
   },

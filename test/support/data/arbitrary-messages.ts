@@ -52,7 +52,7 @@ const entries = fc.array(arbitraryEntry, { maxLength: 8 });
 const keys = fc.array(text, { maxLength: 8 });
 const usage = {
   databases: fc.array(fc.nat(15), { maxLength: 16 }),
-  uses: fc.array(fc.record({ key: text, mark: fc.nat(65_535) }), { maxLength: 8 }),
+  uses: fc.array(fc.record({ key: text, code: fc.nat(65_535) }), { maxLength: 8 }),
 };
 const identity = fc
   .record({ groupId: name, members: fc.array(name, { maxLength: 31 }), seed: fc.nat() })

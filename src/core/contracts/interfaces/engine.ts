@@ -4,7 +4,7 @@ import type { KvError } from "#base/errors.ts";
 import type { ReadEntry } from "../../entries/formats/reading.ts";
 import type { Evictor } from "../api/memory.ts";
 import type { Operation } from "../requests/operations.ts";
-import type { SlotUse } from "../requests/retry-slot.ts";
+import type { RetryIdUse } from "../requests/retry-id.ts";
 import type { Timing } from "../requests/timing.ts";
 import type {
   InDoubtRequest,
@@ -49,7 +49,7 @@ export interface Engine {
    * Drops the reply that was recorded for retries of a request, because the forwarding node has
    * confirmed that it will not send the request again.
    */
-  received(receipt: SlotUse): void;
+  received(receipt: RetryIdUse): void;
   /** Determines the final outcome of a request with an idempotency key (`POST /settle`). */
   settle(request: InDoubtRequest, timing?: Timing): Promise<Settlement>;
   /** A linearizable read. A tombstone's value is undefined. */

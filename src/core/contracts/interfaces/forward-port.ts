@@ -8,7 +8,7 @@ import type { Entry } from "../../entries/formats/entry.ts";
 import type { ListOptions } from "../../entries/replica.ts";
 import type { Held, HoldCall } from "../api/hold.ts";
 import type { DeletedBatch, DeleteStep, UsagePage, UsageStep } from "../requests/prefixes.ts";
-import type { Receipt } from "../requests/retry-slot.ts";
+import type { Receipt } from "../requests/retry-id.ts";
 import type {
   InDoubtRequest,
   Settlement,

@@ -43,11 +43,11 @@ import type {
 } from "../requests/transaction.ts";
 import type { Wait, Waiting } from "../requests/wait.ts";
 import type {
+  BackupStream,
   ChangeLines,
   ChangesOptions,
   ReplicasWatch,
   ReplicasWatchOptions,
-  SnapshotStream,
   Watch,
   WatchOptions,
 } from "../requests/watch.ts";
@@ -160,7 +160,7 @@ export interface KvService {
    * Leader only (else `not_leader`). Streams the full state as of one moment, no earlier than this
    * call. The state is complete at the first `caught-up` event, which is the last event.
    */
-  streamSnapshot(): Promise<SnapshotStream>;
+  streamBackup(): Promise<BackupStream>;
   /** Leader only (else `not_leader`). Streams a backup that does not end. Workers refuse it. */
   streamChanges(options: ChangesOptions): Promise<ChangeLines>;
   /**

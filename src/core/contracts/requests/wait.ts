@@ -5,7 +5,7 @@ import type { CollectionType } from "#base/keyspace/collection-types.ts";
 import type { HoldersQuestion } from "./holders.ts";
 import type { RedisCall } from "./operations.ts";
 import type { Origin } from "./origin.ts";
-import type { SlotAttempt } from "./retry-slot.ts";
+import type { RetryIdAttempt } from "./retry-id.ts";
 import type { TransactionAnswer } from "./transaction.ts";
 
 export interface Wait {
@@ -32,7 +32,7 @@ export interface Wait {
   readonly attempt?: Attempt | undefined;
 }
 
-export interface Attempt extends SlotAttempt {
+export interface Attempt extends RetryIdAttempt {
   /**
    * Whether an earlier attempt may have been blocked already. If so, an awaited key that holds
    * another type is ignored instead of causing an error.

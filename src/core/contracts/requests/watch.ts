@@ -64,7 +64,7 @@ export interface Watch<Event = WatchEvent> {
 }
 
 /** The watch that a backup is made from. */
-export interface SnapshotStream {
+export interface BackupStream {
   readonly watch: Watch;
   /** Registers a listener that is called whenever data that the watch is waiting for arrives. */
   readonly onProgress?: (listener: () => void) => void;

@@ -13,7 +13,7 @@ import {
   type WaitAnswer,
   type Waiting,
 } from "../../contracts/requests/wait.ts";
-import { putSlot, recordedReply, slotKeyOf, storedSerial } from "../once/slot-record.ts";
+import { putRetryRecord, recordedReply, retryKeyOf, storedSerial } from "../once/retry-record.ts";
 import { type KeyFilter, type Request, type RequestOutcome, UNWRITTEN } from "../request.ts";
 import { absent } from "../results.ts";
 import type { View } from "../view.ts";
@@ -48,7 +48,7 @@ export class WaitRequest implements Request, Waiting {
   readonly answer = this.#answer.promise;
   /**
    * The key of the record that lets a retry repeat this reply. Undefined if the command only reads,
-   * or has no retry slot.
+   * or has no retry ID.
    */
   readonly #recordKey: string | undefined;
   readonly #from: number;
@@ -66,7 +66,7 @@ export class WaitRequest implements Request, Waiting {
     this.wait = wait;
     this.#leader = leader;
     this.#lists = lists;
-    this.#recordKey = wait.attempt && wait.call.writes ? slotKeyOf(wait.attempt) : undefined;
+    this.#recordKey = wait.attempt && wait.call.writes ? retryKeyOf(wait.attempt) : undefined;
     this.#from = leader.commitWatermark;
     this.#deadlineMs = leader.monotonicMs() + wait.timeoutMs;
     this.#timedOut = wait.timeoutMs === 0;
@@ -167,7 +167,7 @@ export class WaitRequest implements Request, Waiting {
   }
 
   /**
-   * Whether the key is the retry slot's record and belongs to an earlier request. Serial numbers
+   * Whether the key is the retry record and belongs to an earlier request. Serial numbers
    * only rise, so this request need not wait for that record's commit.
    */
   #isOlderRecord(key: string): boolean {
@@ -207,7 +207,7 @@ export class WaitRequest implements Request, Waiting {
   #record(view: View): void {
     if (this.#recordKey === undefined) return;
     const { serial } = this.wait.attempt as Attempt;
-    putSlot(this.#recordKey, { serial, reply: this.#reply }, view, this.#leader);
+    putRetryRecord(this.#recordKey, { serial, reply: this.#reply }, view, this.#leader);
   }
 
   #decide(reply: string): void {

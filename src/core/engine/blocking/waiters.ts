@@ -27,8 +27,8 @@ export class Waiters implements WaitLists {
   readonly #leader: Proposer;
   /** The blocked requests, by awaited key. */
   readonly #lists = new Map<string, Set<WaitRequest>>();
-  /** The latest request of each retry slot, until that request ends. */
-  readonly #slots = new Map<string, WaitRequest>();
+  /** The latest request of each retry ID, until that request ends. */
+  readonly #byRetryId = new Map<string, WaitRequest>();
 
   constructor(leader: Proposer, submit: (request: Request) => void) {
     this.#leader = leader;
@@ -50,15 +50,15 @@ export class Waiters implements WaitLists {
   start(wait: Wait): Waiting {
     const request = new WaitRequest(wait, this.#leader, this);
     const { attempt } = wait;
-    const rival = attempt && this.#slots.get(attempt.slot);
+    const rival = attempt && this.#byRetryId.get(attempt.retryId);
     if (attempt !== undefined && (rival?.wait.attempt?.serial ?? 0) > attempt.serial) {
       request.cancel();
       return request;
     }
-    // The forwarding node has given up on the slot's earlier attempt, even if that attempt's link
-    // still looks alive from here.
+    // The forwarding node has given up on the retry ID's earlier attempt, even if that attempt's
+    // link still looks alive from here.
     rival?.cancel();
-    if (attempt !== undefined) this.#slots.set(attempt.slot, request);
+    if (attempt !== undefined) this.#byRetryId.set(attempt.retryId, request);
     this.submit(request);
     return request;
   }
@@ -99,7 +99,8 @@ export class Waiters implements WaitLists {
   }
 
   ended(request: WaitRequest): void {
-    const slot = request.wait.attempt?.slot;
-    if (slot !== undefined && this.#slots.get(slot) === request) this.#slots.delete(slot);
+    const retryId = request.wait.attempt?.retryId;
+    if (retryId !== undefined && this.#byRetryId.get(retryId) === request)
+      this.#byRetryId.delete(retryId);
   }
 }

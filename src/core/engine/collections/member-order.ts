@@ -2,7 +2,7 @@
  * One collection's members in order, as a batch sees them. A chunk of members counts as one item.
  */
 
-import { GROUP_MARK } from "../../entries/collections/group-records.ts";
+import { GROUP_TAG } from "../../entries/collections/group-records.ts";
 import { chunkSize } from "../../entries/collections/member-chunks.ts";
 import {
   type CollectionMember,
@@ -38,8 +38,8 @@ export class MemberOrder extends PendingOrder<CollectionMember> {
   constructor(index: CollectionIndex, prefix: string) {
     const start = index.rank(prefix);
     // A stream's entries end where its group records begin.
-    const isStream = !isGroupRecord(prefix) && isGroupRecord(prefix + GROUP_MARK);
-    super(index.rank(prefix + (isStream ? GROUP_MARK : AFTER_ALL)) - start);
+    const isStream = !isGroupRecord(prefix) && isGroupRecord(prefix + GROUP_TAG);
+    super(index.rank(prefix + (isStream ? GROUP_TAG : AFTER_ALL)) - start);
     this.#index = index;
     this.#start = start;
     this.#lastRead = start;

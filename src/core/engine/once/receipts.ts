@@ -1,20 +1,20 @@
 /**
- * Drops (*releases*) the reply from a retry slot's record once the forwarding node has confirmed
+ * Drops (*releases*) the reply from a retry record once the forwarding node has confirmed
  * that it received the reply. The record keeps its serial number, so that a delayed attempt has no
  * effect.
  *
- * A busy node overwrites a slot's record within moments, so a release waits, and is usually never
- * written. The remaining releases share one batch, for which no client waits.
+ * A busy node overwrites a retry record within moments, so a release waits, and is usually
+ * never written. The remaining releases share one batch, for which no client waits.
  */
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
 import type { Proposer } from "../../contracts/interfaces/proposer.ts";
-import type { SlotUse } from "../../contracts/requests/retry-slot.ts";
+import type { RetryIdUse } from "../../contracts/requests/retry-id.ts";
 import type { Write } from "../../entries/formats/entry.ts";
 import type { StoredClock } from "../stored-clock.ts";
-import { encodeSlot, slotKeyOf, storedSerial } from "./slot-record.ts";
+import { encodeRetryRecord, retryKeyOf, storedSerial } from "./retry-record.ts";
 
 /**
- * How long to wait before dropping a confirmed reply, unless memory is tight. If the retry slot is
+ * How long to wait before dropping a confirmed reply, unless memory is tight. If the retry ID is
  * reused in that time, its new record replaces the reply anyway.
  */
 const DELAY_MS = 1_000;
@@ -42,14 +42,14 @@ export class Receipts {
   }
 
   /** Schedules dropping the confirmed reply. Must not be called while a batch is open. */
-  add(receipt: SlotUse): void {
+  add(receipt: RetryIdUse): void {
     const { replica, memory } = this.#leader;
-    const key = slotKeyOf(receipt);
+    const key = retryKeyOf(receipt);
     const serial = storedSerial(replica, key);
     if (serial === undefined) return;
     if (serial !== receipt.serial && INJECTED_BUG !== "receipt-outdated") return;
     const { expiresAtMs, valueBytes = 0 } = replica.header(key) ?? {};
-    const value = encodeSlot({ serial, reply: "" });
+    const value = encodeRetryRecord({ serial, reply: "" });
     const bytes = valueBytes - value.length;
     if (bytes === 0 || this.#due.has(key)) return;
     const kept = INJECTED_BUG === "release-deletes" ? undefined : value;

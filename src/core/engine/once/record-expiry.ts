@@ -1,5 +1,5 @@
 /**
- * Deletes old idempotency records and retry slot records. Each kind of record has a *cutoff*: a
+ * Deletes old idempotency records and retry records. Each kind of record has a *cutoff*: a
  * time up to which records may have been deleted, so that their absence proves nothing. The
  * deletions and the raised cutoffs are written in one atomic batch.
  */
@@ -16,7 +16,7 @@ import {
   recordedMs,
   requestClockMs,
 } from "./retention.ts";
-import { isSlotKey, raiseSlotCutoff } from "./slot-record.ts";
+import { isRetryKey, raiseRetryCutoff } from "./retry-record.ts";
 
 /** Above this fraction of REMEMBERED_MAX, records are deleted early. */
 const FULL = 0.75;
@@ -45,10 +45,10 @@ export class RecordExpiry {
     const earlyMs = isFull ? REMEMBERED_MS - REMEMBERED_MS_MIN : 0;
     const nowMs = requestClockMs(leader);
     const keys = leader.replica.expiredInternalKeys(nowMs + earlyMs, limit);
-    // A new leader keeps all retry slot records for a while. That gives other nodes time to retry
+    // A new leader keeps all retry records for a while. That gives other nodes time to retry
     // their forwarded requests, however long the group had no leader.
     const isNew = leader.monotonicMs() - this.#startedAtMs < REMEMBERED_MS_MIN;
-    return isNew ? keys.filter((key) => !isSlotKey(key)) : keys;
+    return isNew ? keys.filter((key) => !isRetryKey(key)) : keys;
   }
 
   delete(tombstones: readonly Write[]): void {
@@ -61,8 +61,8 @@ export class RecordExpiry {
     // Store the clock together with the cutoffs. Otherwise a later leader's clock could be behind a
     // cutoff, and that leader would assume that even a new request's record may have been deleted.
     const cutoffs = [clock.store(newestMs(isRecordKey))];
-    const slotsMs = newestMs(isSlotKey);
-    if (slotsMs > 0) cutoffs.push(raiseSlotCutoff(slotsMs, leader.replica));
+    const retriesMs = newestMs(isRetryKey);
+    if (retriesMs > 0) cutoffs.push(raiseRetryCutoff(retriesMs, leader.replica));
     if (INJECTED_BUG === "cutoff-apart") leader.propose(cutoffs.splice(0), undefined);
     leader.propose([...cutoffs, ...tombstones], undefined);
   }

@@ -1,6 +1,6 @@
 /**
  * Encodes the results or the error of a forwarded transaction, as the reply in the record of a
- * retry slot.
+ * retry ID.
  */
 
 import { ByteReader, ByteWriter } from "#base/encoding/codec.ts";
@@ -10,7 +10,7 @@ import {
   RECORDED_BYTES_MAX,
   RecordedRefusal,
   sizeOfResults,
-} from "../../contracts/requests/retry-slot.ts";
+} from "../../contracts/requests/retry-id.ts";
 import type { Transaction } from "../../contracts/requests/transaction.ts";
 import { type DraftResult, OWN_VERSION } from "../results.ts";
 import { readResult, writeResult } from "../wire.ts";

@@ -1,4 +1,4 @@
-/** How long idempotency records and retry slot records are kept, and the clock that ages them. */
+/** How long idempotency records and retry records are kept, and the clock that ages them. */
 
 import { KvError } from "#base/errors.ts";
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";

@@ -5,7 +5,7 @@
  */
 
 import { invariant } from "#base/invariant.ts";
-import { GROUP_MARK } from "../../entries/collections/group-records.ts";
+import { GROUP_TAG } from "../../entries/collections/group-records.ts";
 import {
   AFTER_CHUNK,
   chunkOf,
@@ -430,6 +430,6 @@ export class ChunkedMembers {
   }
 
   #isRecord(name: string): boolean {
-    return this.#hasGroups && name.startsWith(GROUP_MARK);
+    return this.#hasGroups && name.startsWith(GROUP_TAG);
   }
 }

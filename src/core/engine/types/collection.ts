@@ -28,7 +28,7 @@ import {
   type Extra,
   fromDigits,
   type Metadata,
-  TTL_MARK,
+  TTL_TAG,
   toDigits,
 } from "../../entries/collections/metadata.ts";
 import {
@@ -108,7 +108,7 @@ export class Collection {
       ? new PackedMembers(extra as string, size, bytes, this.#traits.order)
       : this.#largeForm(metadata);
     if (!isPacked) this.#extra = extra;
-    else if (earliestMs !== undefined) this.#extra = TTL_MARK;
+    else if (earliestMs !== undefined) this.#extra = TTL_TAG;
     this.#earliestMs = earliestMs;
     this.#expiresAtMs = item.expiresAtMs;
   }
@@ -195,7 +195,7 @@ export class Collection {
   }
 
   #noteExpiry(expiresAtMs: number): void {
-    this.#extra = TTL_MARK;
+    this.#extra = TTL_TAG;
     this.#earliestMs = Math.min(expiresAtMs, this.#earliestMs ?? Infinity);
     this.view.work.writtenBytes += TIME_BYTES;
   }

@@ -1,6 +1,6 @@
 /** The members of a collection as one entry each. Collection writes the metadata. */
 
-import { GROUP_MARK } from "../../entries/collections/group-records.ts";
+import { GROUP_TAG } from "../../entries/collections/group-records.ts";
 import {
   type CollectionMember,
   type End,
@@ -163,7 +163,7 @@ export class SeparateMembers {
 
   #record(key: string, member: CollectionMember, isRemoved: boolean): void {
     this.#found = undefined;
-    const prefix = isGroupRecord(key) ? this.#prefix + GROUP_MARK : this.#prefix;
+    const prefix = isGroupRecord(key) ? this.#prefix + GROUP_TAG : this.#prefix;
     this.#view.types.pending.record(prefix, { key, member, isRemoved });
   }
 }

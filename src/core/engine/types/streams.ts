@@ -1,7 +1,7 @@
 /** Streams: a member's name is its ID. The last ID is in the metadata, so it outlives its entry. */
 
 import type { CollectionType } from "#base/keyspace/collection-types.ts";
-import { GROUP_MARK } from "../../entries/collections/group-records.ts";
+import { GROUP_TAG } from "../../entries/collections/group-records.ts";
 import { type CollectionMember, prefixOf } from "../../entries/collections/member-entry.ts";
 import {
   compareIds,
@@ -118,7 +118,7 @@ export class Stream extends Collection {
   }
 
   get #records() {
-    return this.id === "" ? undefined : this.view.types.orderOf(prefixOf(this.id) + GROUP_MARK);
+    return this.id === "" ? undefined : this.view.types.orderOf(prefixOf(this.id) + GROUP_TAG);
   }
 
   /** Replaces the entries, and keeps the consumer groups. */

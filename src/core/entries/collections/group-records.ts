@@ -14,9 +14,9 @@
  */
 import { formatId, idOfName, nameOfId, parseId, type StreamId, splitId } from "./stream-entry.ts";
 
-export const GROUP_MARK = "~";
+export const GROUP_TAG = "~";
 /**
- * The mark before the stored time of a consumer that has never had a pending entry. `Number`
+ * The tag before the stored time of a consumer that has never had a pending entry. `Number`
  * ignores it when the time is parsed.
  */
 export const NEVER_ACTIVE = "+";

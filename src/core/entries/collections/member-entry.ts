@@ -18,7 +18,7 @@
 import { sha256Text } from "#base/encoding/hash.ts";
 import { DESCRIPTORS, type Descriptor } from "#base/keyspace/collection-types.ts";
 import { INTERNAL_PREFIX } from "../keys/internal-keys.ts";
-import { GROUP_MARK } from "./group-records.ts";
+import { GROUP_TAG } from "./group-records.ts";
 import { hasStableSlots, ID_LENGTH, toDigits } from "./metadata.ts";
 
 export interface CollectionMember {
@@ -142,7 +142,7 @@ export function isScored(key: string): boolean {
 }
 
 export function isGroupRecord(key: string): boolean {
-  return key[PREFIX_LENGTH] === GROUP_MARK && key[KIND_AT] === DESCRIPTORS.stream.code;
+  return key[PREFIX_LENGTH] === GROUP_TAG && key[KIND_AT] === DESCRIPTORS.stream.code;
 }
 
 function isPositional(key: string): boolean {

@@ -15,7 +15,7 @@ import {
   type ValueForm,
 } from "#base/keyspace/collection-types.ts";
 import { formatDuration, readMs } from "#base/text/duration.ts";
-import { formatRecord, GROUP_MARK, parseRecord } from "./group-records.ts";
+import { formatRecord, GROUP_TAG, parseRecord } from "./group-records.ts";
 import { type CollectionMember, SCORE_LENGTH } from "./member-entry.ts";
 import { fromSortable, toSortable } from "./sortable.ts";
 import {
@@ -149,7 +149,7 @@ export function partsOf(type: CollectionType, member: CollectionMember): string[
 
 /** Whether the member is a record of a stream's consumer groups, and not a stream entry. */
 export function isRecord(type: CollectionType, { name }: CollectionMember): boolean {
-  return hasIds(type) && name.startsWith(GROUP_MARK);
+  return hasIds(type) && name.startsWith(GROUP_TAG);
 }
 
 /**

@@ -25,16 +25,16 @@ export const MEMBER_BYTES = 96;
 export const CHUNKS_CODE = "A";
 
 /** The character after the ID in the metadata of a collection whose members are packed into it. */
-export const PACKED_MARK = "+".charCodeAt(0);
+export const PACKED_TAG = "+".charCodeAt(0);
 
 /** The character after the ID in the metadata of a list or stream that may have chunks. */
-const ENDS_MARK = "*".charCodeAt(0);
+const ENDS_TAG = "*".charCodeAt(0);
 
 /**
- * Marks a hash whose fields may have a TTL. In a packed hash, the mark follows PACKED_MARK, and
- * precedes the earliest expiry time. In a large hash, the mark is the metadata's `extra`.
+ * Marks a hash whose fields may have a TTL. In a packed hash, the tag follows PACKED_TAG, and
+ * precedes the earliest expiry time. In a large hash, the tag is the metadata's `extra`.
  */
-export const TTL_MARK = "!";
+export const TTL_TAG = "!";
 /** The number of base-64 digits (`toDigits`) of an expiry time. */
 export const TIME_DIGITS = 9;
 
@@ -113,7 +113,7 @@ export function formatMetadata(metadata: Metadata<Extra>): string {
   const { id, size, bytes, isPacked, ends, earliestMs } = metadata;
   const extra = textOf(metadata.extra);
   if (earliestMs !== undefined) {
-    return `${id}+${TTL_MARK}${toDigits(earliestMs, TIME_DIGITS)}${size},${bytes},${extra}`;
+    return `${id}+${TTL_TAG}${toDigits(earliestMs, TIME_DIGITS)}${size},${bytes},${extra}`;
   }
   if (ends === undefined) return `${id}${isPacked ? "+" : ""}${size},${bytes},${extra}`;
   const { entries, head, headSize, tail, tailSize } = ends;
@@ -125,7 +125,7 @@ export function formatMetadata(metadata: Metadata<Extra>): string {
 export function metadataLength(metadata: Metadata<Extra>): number {
   const { size, bytes, extra, isPacked, ends, earliestMs } = metadata;
   const common = ID_LENGTH + widthOf(size) + widthOf(bytes) + textOf(extra).length;
-  if (earliestMs !== undefined) return common + 1 + TTL_MARK.length + TIME_DIGITS;
+  if (earliestMs !== undefined) return common + 1 + TTL_TAG.length + TIME_DIGITS;
   if (ends === undefined) return common + (isPacked ? 1 : 0);
   const { entries, head, headSize, tail, tailSize } = ends;
   const headLength = widthOf(headSize) + widthOf(head.length) + head.length;
@@ -154,17 +154,17 @@ function nextCount(value: string): number {
 }
 
 export function parseMetadata(value: string): Metadata {
-  const mark = value.charCodeAt(ID_LENGTH);
-  const isPacked = mark === PACKED_MARK;
-  parsedEnd = isPacked || mark === ENDS_MARK ? ID_LENGTH + 1 : ID_LENGTH;
+  const tag = value.charCodeAt(ID_LENGTH);
+  const isPacked = tag === PACKED_TAG;
+  parsedEnd = isPacked || tag === ENDS_TAG ? ID_LENGTH + 1 : ID_LENGTH;
   let earliestMs: number | undefined;
-  if (isPacked && value[parsedEnd] === TTL_MARK) {
+  if (isPacked && value[parsedEnd] === TTL_TAG) {
     parsedEnd += 1 + TIME_DIGITS;
     earliestMs = fromDigits(value, parsedEnd - TIME_DIGITS, parsedEnd);
   }
   const size = nextCount(value);
   const bytes = nextCount(value);
-  const ends = mark === ENDS_MARK ? nextEnds(value) : undefined;
+  const ends = tag === ENDS_TAG ? nextEnds(value) : undefined;
   const id = value.slice(0, ID_LENGTH);
   return { id, size, bytes, extra: value.slice(parsedEnd), isPacked, ends, earliestMs };
 }

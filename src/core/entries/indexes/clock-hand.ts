@@ -1,8 +1,8 @@
 /**
  * The hand of the CLOCK eviction algorithm. After a sample has picked a key to evict (the
- * *victim*), the hand finds more keys that are at least as idle. It scans the usage marks
+ * *victim*), the hand finds more keys that are at least as idle. It scans the usage codes
  * (key-usage.ts) in order of record number. That is cheaper than sampling, which costs a dozen
- * random lookups for each victim, because the marks are consecutive in memory.
+ * random lookups for each victim, because the usage codes are consecutive in memory.
  *
  * The victim's idleness is a valid threshold only until the usage period ends, because all ages
  * grow then. The hand also stops where idle keys are so rare that sampling is cheaper, as among the
@@ -12,19 +12,19 @@ import type { EvictionScope } from "../keys/databases.ts";
 import { NO_RECORD } from "../store/places.ts";
 
 /**
- * How many usage marks the hand may scan: `first` at the start, `perVictim` more for each key that
+ * How many usage codes the hand may scan: `first` at the start, `perVictim` more for each key that
  * it finds, and never more than `most`. Sampling one victim takes about as long as scanning
- * `perVictim` marks.
+ * `perVictim` usage codes.
  */
 const BUDGET = { first: 2_048, perVictim: 512, most: 16_384 };
-/** Reading a record takes about as long as scanning this many usage marks. */
+/** Reading a record takes about as long as scanning this many usage codes. */
 const RECORD_COST = 16;
 
 /** The part of `KeyUsage` that the hand needs. */
 interface Usage {
   readonly period: number;
   idleness(number: number): number;
-  isMarked(number: number): boolean;
+  isKnown(number: number): boolean;
   isEvictable(number: number, scope: EvictionScope): boolean;
 }
 
@@ -33,7 +33,7 @@ export class ClockHand {
   /** The record number that the hand looked at last. */
   #number = NO_RECORD;
   #idlenessMin = 0;
-  #takesUnmarked = false;
+  #takesUnknown = false;
   #period = 0;
   #budget = 0;
 
@@ -43,14 +43,14 @@ export class ClockHand {
 
   /**
    * Sets the hand's threshold to the idleness of the key that a sample chose to evict. A record
-   * without a usage mark may be an idle key, but it may also be a collection member or a key that
-   * can't be evicted. So the hand considers unmarked records only if the sample's idlest key was
-   * unmarked.
+   * without a usage code may be an idle key, but it may also be a collection member or a key that
+   * can't be evicted. So the hand considers such records only if the sample's idlest key had
+   * no code.
    */
   follow(sample: { readonly idlest: number; readonly victim: number }): void {
     const usage = this.#usage;
     this.#idlenessMin = usage.idleness(sample.victim);
-    this.#takesUnmarked = !usage.isMarked(sample.idlest);
+    this.#takesUnknown = !usage.isKnown(sample.idlest);
     this.#period = usage.period;
     // With a threshold of 0, even a key that was used a moment ago would qualify, so do not scan.
     this.#budget = this.#idlenessMin > 0 ? BUDGET.first : 0;
@@ -75,7 +75,7 @@ export class ClockHand {
   }
 
   #isIdle(number: number): boolean {
-    if (!this.#usage.isMarked(number)) return this.#takesUnmarked;
+    if (!this.#usage.isKnown(number)) return this.#takesUnknown;
     return this.#usage.idleness(number) >= this.#idlenessMin;
   }
 }

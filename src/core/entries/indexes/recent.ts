@@ -27,12 +27,12 @@ interface Put {
 }
 
 /** The initial size of the ring of writes. Its size is always a power of two. */
-const SLOTS_MIN = 64;
+const CELLS_MIN = 64;
 /** A ring larger than this is released when it becomes empty. */
-const SLOTS_KEPT_MAX = 4_096;
+const CELLS_KEPT_MAX = 4_096;
 /**
  * The ring does not grow across a longer gap in the sequence numbers. A partition that restarts
- * empty skips trillions of them (see `firstSequence`), and each would need a slot.
+ * empty skips trillions of them (see `firstSequence`), and each would need a cell.
  */
 const GAP_MAX = 65_536;
 
@@ -42,7 +42,7 @@ export class Recent {
   /** The lowest sequence number whose state can be reconstructed. */
   #floor: number;
   #newest: number;
-  #slots: (Put | undefined)[] = empty(SLOTS_MIN);
+  #cells: (Put | undefined)[] = empty(CELLS_MIN);
   #incomplete = false;
   /** The cached last result of `changedSince`, which every page of every scan asks for. */
   #changed: { readonly sequence: number; readonly entries: readonly Entry[] } | undefined;
@@ -71,9 +71,9 @@ export class Recent {
     }
     this.#reach(sequence);
     const put: Put = { entry, replaced, next: undefined, last: undefined };
-    const first = this.#slots[sequence & (this.#slots.length - 1)];
+    const first = this.#cells[sequence & (this.#cells.length - 1)];
     if (first === undefined) {
-      this.#slots[sequence & (this.#slots.length - 1)] = put;
+      this.#cells[sequence & (this.#cells.length - 1)] = put;
     } else {
       (first.last ?? first).next = put;
       first.last = put;
@@ -133,16 +133,16 @@ export class Recent {
   /** Raises the floor, discarding the writes up to it. */
   raise(floor: number): void {
     this.#changed = undefined;
-    const mask = this.#slots.length - 1;
+    const mask = this.#cells.length - 1;
     const last = Math.min(floor, this.#newest);
     for (let sequence = this.#floor + 1; sequence <= last; sequence++) {
-      this.#slots[sequence & mask] = undefined;
+      this.#cells[sequence & mask] = undefined;
     }
     this.#floor = Math.max(this.#floor, floor);
     if (this.#newest <= this.#floor) {
       this.#newest = this.#floor;
-      if (this.#slots.length > SLOTS_KEPT_MAX) {
-        this.#slots = empty(SLOTS_MIN);
+      if (this.#cells.length > CELLS_KEPT_MAX) {
+        this.#cells = empty(CELLS_MIN);
       }
     }
   }
@@ -150,7 +150,7 @@ export class Recent {
   #at(sequence: number): Put | undefined {
     return sequence <= this.#floor || sequence > this.#newest
       ? undefined
-      : this.#slots[sequence & (this.#slots.length - 1)];
+      : this.#cells[sequence & (this.#cells.length - 1)];
   }
 
   /** The key's oldest entry above this sequence number. */
@@ -165,16 +165,16 @@ export class Recent {
 
   /** Grows the ring to fit this sequence number. */
   #reach(sequence: number): void {
-    let { length } = this.#slots;
+    let { length } = this.#cells;
     while (sequence - this.#floor > length) {
       length *= 2;
     }
-    if (length > this.#slots.length) {
+    if (length > this.#cells.length) {
       const larger = empty(length);
       for (let at = this.#floor + 1; at <= this.#newest; at++) {
         larger[at & (length - 1)] = this.#at(at);
       }
-      this.#slots = larger;
+      this.#cells = larger;
     }
     this.#newest = Math.max(this.#newest, sequence);
   }
@@ -191,6 +191,6 @@ function findIn(first: Put, key: string): Put | undefined {
   return first.byKey?.get(key);
 }
 
-function empty(slots: number): (Put | undefined)[] {
-  return new Array<Put | undefined>(slots).fill(undefined);
+function empty(cells: number): (Put | undefined)[] {
+  return new Array<Put | undefined>(cells).fill(undefined);
 }

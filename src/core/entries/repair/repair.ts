@@ -5,7 +5,7 @@
 import { type CollectionType, hasIds, hasPositions } from "#base/keyspace/collection-types.ts";
 import { madeProgress } from "#base/work/progress.ts";
 import { idOfMember, isMemberKey, prefixOf } from "../collections/member-entry.ts";
-import { formatMetadata, type Metadata, parseMetadata, TTL_MARK } from "../collections/metadata.ts";
+import { formatMetadata, type Metadata, parseMetadata, TTL_TAG } from "../collections/metadata.ts";
 import { Chunks, chunkKey } from "../formats/chunks.ts";
 import type { Entry, Write } from "../formats/entry.ts";
 import { hasMetadata } from "../formats/value.ts";
@@ -100,7 +100,7 @@ function recounted(draft: RepairDraft, metadata: Metadata): Metadata {
   let bytes = 0;
   let { extra } = metadata;
   for (const { name, value, expiresAtMs } of membersFrom(draft, "")) {
-    if (expiresAtMs !== undefined) extra = TTL_MARK;
+    if (expiresAtMs !== undefined) extra = TTL_TAG;
     size += 1;
     bytes += name.length + value.length;
   }

@@ -5,7 +5,7 @@
 import { countWhile } from "#base/structures/arrays.ts";
 import {
   formatPosition,
-  GROUP_MARK,
+  GROUP_TAG,
   parentOf,
   parsePosition,
   parseRecord,
@@ -39,7 +39,7 @@ export function repairStream(draft: RepairDraft, metadata: Metadata): Metadata {
     if (name > knownName) entriesAdded += 1;
     if (name > lastName) lastName = name;
   }
-  const counted = repairOrder(draft, metadata, { end: GROUP_MARK, visit });
+  const counted = repairOrder(draft, metadata, { end: GROUP_TAG, visit });
   entriesAdded = Math.max(entriesAdded, counted.size);
   const history = { ...known, lastId: idOfName(lastName), entriesAdded };
   const records = soundRecords(draft, history);
@@ -53,7 +53,7 @@ export function repairStream(draft: RepairDraft, metadata: Metadata): Metadata {
   }
   let { bytes } = counted;
   for (const [name, value] of records) bytes += MEMBER_BYTES + name.length + value.length;
-  for (const { name, value } of membersFrom(draft, GROUP_MARK)) {
+  for (const { name, value } of membersFrom(draft, GROUP_TAG)) {
     if (!records.has(name)) put(draft, draft.prefix + name, undefined);
     else if (records.get(name) === value) records.delete(name);
   }
@@ -109,7 +109,7 @@ function soundRecords(draft: RepairDraft, history: Mutable<StreamHistory>): Map<
     compareVersions(draft.replica.get(draft.prefix + name) as Entry, draft.owner) > 0;
   const groups = [...membersFrom(draft, RECORDS.groups)];
   const records = new Map(groups.map(({ name, value }) => [name, value]));
-  for (const stored of membersFrom(draft, GROUP_MARK)) {
+  for (const stored of membersFrom(draft, GROUP_TAG)) {
     const record = stored.name.startsWith(RECORDS.derived) ? undefined : parseRecord(stored);
     if (record === undefined || !records.has(RECORDS.groups + record.group)) continue;
     records.set(stored.name, stored.value);

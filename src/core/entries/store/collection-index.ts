@@ -22,7 +22,7 @@ import {
   ID_LENGTH,
   MEMBER_BYTES,
   memoryOfMembers,
-  PACKED_MARK,
+  PACKED_TAG,
 } from "../collections/metadata.ts";
 import { sortableAt } from "../collections/sortable.ts";
 import { storedValueIn, valueStartAt } from "../formats/body.ts";
@@ -277,7 +277,7 @@ export class CollectionIndex {
     if (this.#records.hasMetadata(number)) {
       if (this.#records.isPacked(number) || !hasMetadata(entry.type)) return false;
       this.#ownerTarget = entry.value ?? "";
-      const isPacked = this.#ownerTarget.charCodeAt(ID_LENGTH) === PACKED_MARK;
+      const isPacked = this.#ownerTarget.charCodeAt(ID_LENGTH) === PACKED_TAG;
       return !isPacked && this.#compareOwner(number, 0) === 0;
     }
     const kind = this.#records.memberKind(number);

@@ -20,10 +20,10 @@ import { isMemberKind, KIND_AT, PREFIX_LENGTH } from "../collections/member-entr
 import {
   fromDigits,
   ID_LENGTH,
-  PACKED_MARK,
+  PACKED_TAG,
   parseMetadata,
   TIME_DIGITS,
-  TTL_MARK,
+  TTL_TAG,
 } from "../collections/metadata.ts";
 import {
   type BodyBytes,
@@ -107,7 +107,7 @@ export class Records {
   /** For a collection's key, whether the members are packed into its metadata. */
   isPacked(number: number): boolean {
     const { bytes } = this.#locate(number);
-    return bytes[valueStartAt(bytes, this.#bodyStart) + ID_LENGTH] === PACKED_MARK;
+    return bytes[valueStartAt(bytes, this.#bodyStart) + ID_LENGTH] === PACKED_TAG;
   }
 
   /**
@@ -116,9 +116,9 @@ export class Records {
    */
   earliestMs(number: number): number | undefined {
     const { bytes } = this.#locate(number);
-    const mark = valueStartAt(bytes, this.#bodyStart) + ID_LENGTH + 1;
-    if (bytes[mark] !== TTL_MARK.charCodeAt(0)) return undefined;
-    return fromDigits(String.fromCharCode(...bytes.subarray(mark + 1, mark + 1 + TIME_DIGITS)));
+    const tag = valueStartAt(bytes, this.#bodyStart) + ID_LENGTH + 1;
+    if (bytes[tag] !== TTL_TAG.charCodeAt(0)) return undefined;
+    return fromDigits(String.fromCharCode(...bytes.subarray(tag + 1, tag + 1 + TIME_DIGITS)));
   }
 
   /**

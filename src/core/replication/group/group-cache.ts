@@ -2,7 +2,7 @@
  * What the members of a group tell each other about eviction. These messages are not stored or
  * acknowledged, and losing one costs only some cache hits.
  *
- * - Each node sees only its own reads. Followers send the usage marks of the keys that they have
+ * - Each node sees only its own reads. Followers send the usage codes of the keys that they have
  *   served to the leader, which forwards them with its own, so any successor knows the hot keys.
  * - Every message names its sender's EVICTION_DATABASES, which a leader respects like its own.
  * - A worker is also filled by the partitions that it follows, and asks their primaries to evict.
@@ -32,7 +32,7 @@ export class GroupCache implements Evictor {
   /** The last leader to which this follower has sent its EVICTION_DATABASES. */
   #greeted: FollowedLeader | undefined;
   /**
-   * The KeyUsage for which this node need not request all of the leader's usage marks. Either it
+   * The KeyUsage for which this node need not request all of the leader's usage codes. Either it
    * has already requested them, or it was the leader itself.
    */
   #filled: KeyUsage | undefined;
@@ -108,7 +108,7 @@ export class GroupCache implements Evictor {
   }
 
   /**
-   * Whether this follower needs all of the leader's usage marks. A node that has restarted or was
+   * Whether this follower needs all of the leader's usage codes. A node that has restarted or was
    * rebuilt knows nothing about earlier reads.
    */
   get #wantsAll(): boolean {
@@ -146,7 +146,7 @@ export class GroupCache implements Evictor {
     const message = { type: "usage", ...this.#fields(leader.epoch, uses) } as const;
     for (const { index } of leader.followerSlots) {
       const peer = this.#links()?.peers[index];
-      // Skip a congested link: usage marks must not take the queue space that entries need.
+      // Skip a congested link: usage codes must not take the queue space that entries need.
       if (peer && peer.outstandingBytes < options.linkQueueBytes / 2) peer.send(message);
     }
   }

@@ -6,13 +6,13 @@
  * points to the new one, so a single old table keeps every item ever stored alive until a full
  * collection. In a leader, that was most of the garbage from a write.
  *
- * Each call takes constant time. Memory is one slot per sequence number in the span.
+ * Each call takes constant time. Memory is one cell per sequence number in the span.
  */
 import { invariant } from "#base/invariant.ts";
 
-/** The minimum number of slots. The number of slots is always a power of two. */
+/** The minimum number of cells. The number of cells is always a power of two. */
 const SLOTS_MIN = 64;
-/** An empty ring with more slots than this is shrunk, to free the memory of a large burst. */
+/** An empty ring with more cells than this is shrunk, to free the memory of a large burst. */
 const SLOTS_KEPT_MAX = 4_096;
 
 export class SequenceWindow<T extends object> {
@@ -21,7 +21,7 @@ export class SequenceWindow<T extends object> {
   /** The sequence number that was added last. */
   newest: number;
   size = 0;
-  #slots: (T | undefined)[] = empty(SLOTS_MIN);
+  #cells: (T | undefined)[] = empty(SLOTS_MIN);
 
   /** The first item added must have the sequence number after `sequence`. */
   constructor(sequence: number) {
@@ -30,34 +30,34 @@ export class SequenceWindow<T extends object> {
   }
 
   get(sequence: number): T | undefined {
-    // The low bits of the sequence number select its slot.
+    // The low bits of the sequence number select its cell.
     return sequence < this.first || sequence > this.newest
       ? undefined
-      : this.#slots[sequence & (this.#slots.length - 1)];
+      : this.#cells[sequence & (this.#cells.length - 1)];
   }
 
   /** Adds an item. `sequence` must directly follow the newest sequence number. */
   add(sequence: number, item: T): void {
     invariant(sequence === this.newest + 1, "sequence numbers are added in order");
-    if (sequence - this.first === this.#slots.length) {
-      this.#resize(2 * this.#slots.length);
+    if (sequence - this.first === this.#cells.length) {
+      this.#resize(2 * this.#cells.length);
     }
     this.newest = sequence;
-    this.#slots[sequence & (this.#slots.length - 1)] = item;
+    this.#cells[sequence & (this.#cells.length - 1)] = item;
     this.size += 1;
   }
 
   /** Deletes an item, which must exist. */
   delete(sequence: number): void {
     invariant(this.get(sequence) !== undefined, "the deleted sequence number is in the window");
-    const mask = this.#slots.length - 1;
-    this.#slots[sequence & mask] = undefined;
+    const mask = this.#cells.length - 1;
+    this.#cells[sequence & mask] = undefined;
     this.size -= 1;
-    while (this.first <= this.newest && this.#slots[this.first & mask] === undefined) {
+    while (this.first <= this.newest && this.#cells[this.first & mask] === undefined) {
       this.first += 1;
     }
-    if (this.size === 0 && this.#slots.length > SLOTS_KEPT_MAX) {
-      this.#slots = empty(SLOTS_MIN);
+    if (this.size === 0 && this.#cells.length > SLOTS_KEPT_MAX) {
+      this.#cells = empty(SLOTS_MIN);
     }
   }
 
@@ -71,15 +71,15 @@ export class SequenceWindow<T extends object> {
     }
   }
 
-  #resize(slots: number): void {
-    const larger = empty<T>(slots);
+  #resize(cells: number): void {
+    const larger = empty<T>(cells);
     for (let sequence = this.first; sequence <= this.newest; sequence++) {
-      larger[sequence & (slots - 1)] = this.get(sequence);
+      larger[sequence & (cells - 1)] = this.get(sequence);
     }
-    this.#slots = larger;
+    this.#cells = larger;
   }
 }
 
-function empty<T>(slots: number): (T | undefined)[] {
-  return new Array<T | undefined>(slots).fill(undefined);
+function empty<T>(cells: number): (T | undefined)[] {
+  return new Array<T | undefined>(cells).fill(undefined);
 }

@@ -1,7 +1,7 @@
 /**
  * What another node's reply says about its group, and how far this node trusts it. A node that was
  * removed or forgotten may come back with the data of a history that the group has abandoned, as
- * after a restored snapshot. Its reports must not make the live nodes give up theirs. See "Whose
+ * after a restored VM snapshot. Its reports must not make the live nodes give up theirs. See "Whose
  * word counts" in DESIGN.md. This file is pure.
  */
 

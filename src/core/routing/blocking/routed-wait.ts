@@ -6,7 +6,7 @@
 
 import { KvError } from "#base/errors.ts";
 import type { SentWait } from "../../contracts/interfaces/forward-port.ts";
-import type { SlotUse } from "../../contracts/requests/retry-slot.ts";
+import type { RetryIdUse } from "../../contracts/requests/retry-id.ts";
 import {
   WAIT_CANCELED,
   type Wait,
@@ -32,7 +32,7 @@ export interface WaitOwner {
 }
 
 export class RoutedWait implements Waiting {
-  readonly use: SlotUse;
+  readonly use: RetryIdUse;
   readonly #wait: Wait;
   readonly #owner: WaitOwner;
   readonly #answer = Promise.withResolvers<WaitAnswer>();
@@ -53,7 +53,7 @@ export class RoutedWait implements Waiting {
   #canceled = false;
   #ended = false;
 
-  constructor(wait: Wait, use: SlotUse, owner: WaitOwner) {
+  constructor(wait: Wait, use: RetryIdUse, owner: WaitOwner) {
     this.use = use;
     this.#wait = wait;
     this.#owner = owner;
@@ -98,7 +98,7 @@ export class RoutedWait implements Waiting {
       ...this.#wait,
       timeoutMs: Math.max(0, this.#deadlineMs - sentAtMs),
       attempt: {
-        slot: this.use.slot,
+        retryId: this.use.retryId,
         serial: this.use.serial,
         resumes: this.#resumes,
         doubtMs: since === undefined ? undefined : sentAtMs - since,

@@ -2,7 +2,7 @@
 
 import type { Cancel } from "#base/clock.ts";
 import type { Wait, Waiting } from "../../contracts/requests/wait.ts";
-import { RetrySlots } from "../retry-slots.ts";
+import { RetryIds } from "../retry-ids.ts";
 import type { NextHop, Router } from "../router.ts";
 import { RoutedWait, type WaitOwner } from "./routed-wait.ts";
 
@@ -30,7 +30,7 @@ export class RoutedWaits {
       partition,
       () => new PartitionWaits(router, partition),
     );
-    return waits.start(new RoutedWait(wait, waits.slots.take(), waits));
+    return waits.start(new RoutedWait(wait, waits.retryIds.take(), waits));
   }
 }
 
@@ -38,7 +38,7 @@ export class RoutedWaits {
 class PartitionWaits implements WaitOwner {
   readonly router: Router;
   readonly partition: number;
-  readonly slots: RetrySlots;
+  readonly retryIds: RetryIds;
   /** In order of arrival, which is also the order in which they are sent again. */
   readonly #waits = new Set<RoutedWait>();
   readonly #paused = new Set<RoutedWait>();
@@ -51,7 +51,7 @@ class PartitionWaits implements WaitOwner {
   constructor(router: Router, partition: number) {
     this.router = router;
     this.partition = partition;
-    this.slots = new RetrySlots(router, partition, "waits");
+    this.retryIds = new RetryIds(router, partition, "waits");
   }
 
   start(wait: RoutedWait): Waiting {
@@ -69,7 +69,7 @@ class PartitionWaits implements WaitOwner {
     this.#target = target;
     if (target === undefined) return;
     for (const wait of this.#waits) wait.leaveUnless(target);
-    this.slots.confirmAgain();
+    this.retryIds.confirmAgain();
     this.#pauseMs = FIRST_PAUSE_MS;
     if (this.#paused.size > 0) this.#retryAfter(0);
   }
@@ -86,7 +86,7 @@ class PartitionWaits implements WaitOwner {
 
   ended(wait: RoutedWait, mayBeRecorded: boolean): void {
     this.#paused.delete(wait);
-    if (this.#waits.delete(wait)) this.slots.giveBack(wait.use, mayBeRecorded);
+    if (this.#waits.delete(wait)) this.retryIds.giveBack(wait.use, mayBeRecorded);
   }
 
   #retryAfter(pauseMs: number): void {

@@ -139,7 +139,7 @@ function groupRanges({ group, clock }: Node, topology: GroupTopology): Ranges {
     watch,
     usage: (options) => measureUsage({ clock, partitions: [ONLY], read }, options),
     list,
-    async streamSnapshot() {
+    async streamBackup() {
       // Confirm the leadership with a read. A leader that was deposed without noticing would lack
       // the writes acknowledged since.
       await topology.leader().engine.read("");

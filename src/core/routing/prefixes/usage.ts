@@ -21,7 +21,7 @@ export interface UsageSource {
 
 type Scan = Pick<UsageStep, "partitions" | "after">;
 
-/** Counts the keys and bytes under a prefix, in time slices. The result is not a snapshot. */
+/** Counts the keys and bytes under a prefix, in time slices. The result is not of one moment. */
 export async function measureUsage(source: UsageSource, options: UsageOptions): Promise<Usage> {
   const { prefix, delimiters, limit, signal, onProgress } = options;
   const slice = source.clock.scheduler.pacer.slice(signal);

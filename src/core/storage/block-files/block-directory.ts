@@ -11,7 +11,7 @@ import type { Directory, FilesLost, StorageError } from "../../contracts/interfa
 import { BLOCK_FILE_PREFIX, blockFilesIn, discard } from "../database/data-directory.ts";
 import { damageError, despiteFailingDisk, toStorageError } from "../disk/disk-error.ts";
 import { withAdvice } from "../disk/refused-access.ts";
-import { mismatchUnlessTorn } from "../disk/torn-mark.ts";
+import { mismatchUnlessTorn } from "../disk/torn-flag.ts";
 import { ampleBytesIn } from "../disk/volume.ts";
 import { GrowingDiskFile } from "./growing-file.ts";
 

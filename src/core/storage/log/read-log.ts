@@ -10,7 +10,7 @@ import { logPathsOf, readPart } from "../database/data-directory.ts";
 import { CachedFile } from "../disk/cached-file.ts";
 import { BLOCK_BYTES } from "../disk/direct-file.ts";
 import { DamagedRow } from "../disk/disk-error.ts";
-import { markTorn, mismatchUnlessTorn } from "../disk/torn-mark.ts";
+import { mismatchUnlessTorn, setTornFlag } from "../disk/torn-flag.ts";
 import {
   findLogRecord,
   type LoggedChange,
@@ -78,7 +78,7 @@ export function* readLog(
     damagedMax += damagedRecordsMax(bytes, at, { ...spanId, number });
   }
   if (need.salt === start.salt && number < need.number) throw gapBefore(need.number);
-  if (damagedMax > 0) markTorn(directory);
+  if (damagedMax > 0) setTornFlag(directory);
   if (last?.unsynced) for (const [path, bytes] of usedParts) writeAgain(path, bytes);
 }
 

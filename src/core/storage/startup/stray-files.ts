@@ -23,7 +23,7 @@ import { EntryTable } from "../database/entry-table.ts";
 import { walOf } from "../database/wal.ts";
 import { scanWal, type WalScan } from "../database/wal-scan.ts";
 import { DamagedRow, damageError, RECOVERY_ADVICE, unlessDamaged } from "../disk/disk-error.ts";
-import { markTorn, mismatchUnlessTorn } from "../disk/torn-mark.ts";
+import { mismatchUnlessTorn, setTornFlag } from "../disk/torn-flag.ts";
 import { filesIn, recordFromJson } from "../formats/record-json.ts";
 import { readPragma } from "../formats/schema.ts";
 import { hasTable, NO_STAMP, readStamp, type Stamp, stampInPage } from "../formats/stamp.ts";
@@ -91,7 +91,7 @@ export function strayBlockFiles(path: string, hasStrayLogs = false): string[] {
  */
 export function hasStrayFiles(path: string, advice = RECOVERY_ADVICE): boolean {
   const wal = scanWal(path);
-  if (wal.isTorn) markTorn(dirname(path));
+  if (wal.isTorn) setTornFlag(dirname(path));
   return isWalStray(path, wal, advice) || isLogStray(path, wal, advice);
 }
 

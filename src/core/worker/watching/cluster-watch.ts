@@ -65,7 +65,7 @@ export class ClusterWatch implements Watch, WatchProgress {
   readonly #streamed = new Set<number>();
   /** Where to start in a partition that has no position. */
   #start: typeof ALL | typeof NOW = ALL;
-  /** Whether the watcher has received a full snapshot and now gets only changes. */
+  /** Whether the watcher has received every key and now gets only changes. */
   #whole = false;
   #progressed = () => {};
   readonly #outgoing: WatchEvent[] = [];
@@ -165,7 +165,7 @@ export class ClusterWatch implements Watch, WatchProgress {
     }
   }
 
-  /** Sends `reset` and then a full snapshot, because the watcher's state may be wrong. */
+  /** Sends `reset` and then every key, because the watcher's state may be wrong. */
   #reset(): void {
     this.#positions.clear();
     this.#historyIds.clear();

@@ -11,7 +11,7 @@ import { usePlayback } from "./use-playback.ts";
 
 export function LessonsView({ parameters }: { readonly parameters: RouteParameters }) {
   const all = useLessons();
-  const { attempts, marks } = all;
+  const { attempts, verdicts } = all;
   if (all.known === undefined) return <Answer note={all.note} />;
   const { lessons, refused, run } = all.known;
   if (refused !== null) return <p class="card">{refused}</p>;
@@ -29,13 +29,13 @@ export function LessonsView({ parameters }: { readonly parameters: RouteParamete
                 aria-current={id === open?.id ? "page" : undefined}
               >
                 {title}
-                {marks[id] !== undefined && (
+                {verdicts[id] !== undefined && (
                   <span
-                    class="lesson-mark"
+                    class="lesson-verdict"
                     role="img"
-                    aria-label={marks[id] ? "correct" : "incorrect"}
+                    aria-label={verdicts[id] ? "correct" : "incorrect"}
                   >
-                    {marks[id] ? "✓" : "✗"}
+                    {verdicts[id] ? "✓" : "✗"}
                   </span>
                 )}
               </a>
@@ -59,10 +59,10 @@ function Lesson({ lesson, all }: LessonProps) {
   const run = attempt?.run;
   const playback = usePlayback(run?.steps ?? [], run !== undefined && run.state !== "running");
   const answer = playback.isAtEnd ? (run?.answer ?? null) : null;
-  // The result is known early, but marked only after the playback.
+  // The result is known early, but judged only after the playback.
   useEffect(() => {
-    if (attempt !== undefined && answer !== null) all.mark(attempt);
-  }, [attempt, answer, all.mark]);
+    if (attempt !== undefined && answer !== null) all.judge(attempt);
+  }, [attempt, answer, all.judge]);
   const current = all.known?.run;
   const other = isUnderWay(current) && current?.lesson !== id ? current?.lesson : undefined;
   const predict = (choice: number) => {

@@ -17,12 +17,12 @@ interface State {
   /** The latest attempt at each lesson, by ID. */
   readonly attempts: Readonly<Record<string, Attempt | undefined>>;
   /** Whether the prediction was correct, for each lesson whose answer has been shown. */
-  readonly marks: Readonly<Record<string, boolean>>;
+  readonly verdicts: Readonly<Record<string, boolean>>;
   readonly note: Note | undefined;
 }
 
 /** The state outlives the view, so that a look at another view loses no lesson. */
-let kept: State = { known: undefined, attempts: {}, marks: {}, note: undefined };
+let kept: State = { known: undefined, attempts: {}, verdicts: {}, note: undefined };
 
 export type Lessons = ReturnType<typeof useLessons>;
 
@@ -40,12 +40,12 @@ export function useLessons() {
     (reply: Reply, prediction?: number) => update((old) => withReply(old, reply, prediction)),
     [update],
   );
-  const mark = useCallback(
+  const judge = useCallback(
     ({ run, prediction }: Attempt) => {
       if (prediction === undefined) return;
       update((old) => ({
         ...old,
-        marks: { ...old.marks, [run.lesson]: prediction === run.answer },
+        verdicts: { ...old.verdicts, [run.lesson]: prediction === run.answer },
       }));
     },
     [update],
@@ -73,7 +73,7 @@ export function useLessons() {
 
   return {
     ...state,
-    mark,
+    judge,
     async predict(lesson: string, choice: number) {
       const body = JSON.stringify({ lesson });
       const reply = await ask({ method: "POST", path: "/lab/lessons/run", body });

@@ -10,9 +10,9 @@ export type Caller = Token | "node" | undefined;
  */
 const CALLER = Symbol("caller");
 
-type Marked = Request & { [CALLER]?: Caller };
+type WithCaller = Request & { [CALLER]?: Caller };
 
-export function callerOf(request: Marked): Caller {
+export function callerOf(request: WithCaller): Caller {
   return request[CALLER];
 }
 
@@ -22,6 +22,6 @@ export function tokenOf(request: Request): Token | undefined {
 }
 
 /** Records the caller. Only the guard calls this. */
-export function setCaller(request: Marked, caller: Caller): void {
+export function setCaller(request: WithCaller, caller: Caller): void {
   request[CALLER] = caller;
 }

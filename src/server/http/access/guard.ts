@@ -43,7 +43,7 @@ export function guard(options: GuardOptions, handle: Fetch): Fetch {
   const { access, connections, logger, noRoute } = options;
   const { tokens, peers, authFailures } = access;
   const findToken = tokens && createTokenFinder(tokens);
-  const trustsMarks = tokens === undefined && !peers.required;
+  const trustsForwarded = tokens === undefined && !peers.required;
 
   function admit(request: Request, rule: Rule): void {
     const { headers } = request;
@@ -55,7 +55,7 @@ export function guard(options: GuardOptions, handle: Fetch): Fetch {
       setCaller(request, "node");
       return;
     }
-    if (!trustsMarks && headers.has(FORWARDED_HEADER)) headers.delete(FORWARDED_HEADER);
+    if (!trustsForwarded && headers.has(FORWARDED_HEADER)) headers.delete(FORWARDED_HEADER);
     token ??= tokens?.anonymous;
     setCaller(request, token);
     const isForNodes = rule.needs === "node" || (rule.needs === "admin or node" && !tokens);

@@ -12,7 +12,7 @@ import {
   PARTIAL_HEADER,
 } from "#core/contracts/api/backup.ts";
 import type { KvService, PartitionedService } from "#core/contracts/interfaces/service.ts";
-import type { SnapshotStream, WatchEvent } from "#core/contracts/requests/watch.ts";
+import type { BackupStream, WatchEvent } from "#core/contracts/requests/watch.ts";
 import type { ReadEntry } from "#core/entries/formats/reading.ts";
 import { PAGE_BUDGET } from "#core/entries/version-scan.ts";
 import type { ProxyRequest } from "../forwarding/proxy.ts";
@@ -28,7 +28,7 @@ export type SourceEvent =
   /** Lines of another worker's backup. `beganAtMs` is its start, by `performance.now()`. */
   | { readonly type: "lines"; readonly lines: readonly string[]; readonly beganAtMs: number };
 
-export interface Source extends Omit<SnapshotStream, "watch"> {
+export interface Source extends Omit<BackupStream, "watch"> {
   readonly watch: { next(): Promise<readonly SourceEvent[]>; close(): void };
   readonly isPartial?: boolean;
 }

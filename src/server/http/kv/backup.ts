@@ -80,7 +80,7 @@ export function backup(parts: HttpParts) {
     }
     // Fail now if a partition has no primary. Once the response has started, it could only stall.
     if (service.partitioned !== undefined) await service.list(FIRST_KEY);
-    return orAtLeader(request, async () => respond(request, await service.streamSnapshot(), false));
+    return orAtLeader(request, async () => respond(request, await service.streamBackup(), false));
   }
 
   async function checkEmpty(request: Request): Promise<Response> {

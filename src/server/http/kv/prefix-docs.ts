@@ -99,7 +99,7 @@ export const USAGE_DOC: RouteDoc = {
   tag: "keys",
   summary: "Count keys and bytes by prefix",
   description:
-    "Scans the keys while other requests continue, so the result is not a snapshot. A worker " +
+    "Scans the keys while other requests continue, so the result is not of one moment. A worker " +
     "counts each partition at its primary. " +
     describeProgress('{"keys":50000}'),
   parameters: [

@@ -117,13 +117,13 @@ function versionsOf(tags: readonly EntityTag[]): string[] {
 export function onceOf(
   request: Request,
   transaction: Omit<Transaction, "once">,
-  mark = "",
+  tag = "",
 ): Transaction {
   const given = request.headers.get(IDEMPOTENCY_KEY);
   if (given === null) return transaction;
   const operations = transaction.operations.map(toFingerprintForm);
   const fingerprint =
-    mark + sha256Prefix(JSON.stringify({ ...transaction, operations })).toString(36);
+    tag + sha256Prefix(JSON.stringify({ ...transaction, operations })).toString(36);
   return { ...transaction, once: { ...requestIdOf(given), fingerprint } };
 }
 

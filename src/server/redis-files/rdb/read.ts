@@ -48,10 +48,10 @@ const STRING_BYTES_MAX = 512 * 1024 * 1024;
  */
 const TEXT_BYTES = 16 * 1024 * 1024;
 /**
- * The length of the random hex mark that ends a replication transfer. `redis-cli --rdb -` leaves it
- * at the end of its output.
+ * The length of the random hex delimiter that ends a replication transfer. `redis-cli --rdb -`
+ * leaves it at the end of its output.
  */
-const MARK_BYTES = 40;
+const DELIMITER_BYTES = 40;
 /** What a block device or a shell's pipeline may add to a file. */
 const PADDING = /^[\0\r\n]+$/;
 const PADDING_STEP_BYTES = 64 * 1024;
@@ -160,7 +160,7 @@ function readEnd(input: RdbInput, version: number, { isPreamble }: RdbOptions): 
   const { offset, left } = input;
   if (isPreamble || left === 0) return offset;
   const start = input.text(Math.min(left, PADDING_STEP_BYTES));
-  if (left === MARK_BYTES && /^[\da-f]+$/.test(start)) return offset;
+  if (left === DELIMITER_BYTES && /^[\da-f]+$/.test(start)) return offset;
   // Redis ignores whatever follows. Anything but padding may be data, such as appended commands.
   for (
     let part = start;

@@ -1,6 +1,6 @@
 /** Writes a stream's entries as they come, and its history and groups at the end. */
 import {
-  GROUP_MARK,
+  GROUP_TAG,
   type GroupPosition,
   parsePosition,
   parseRecord,
@@ -41,7 +41,7 @@ interface StreamStart {
 }
 
 export function isEntry({ name }: CollectionMember): boolean {
-  return !name.startsWith(GROUP_MARK);
+  return !name.startsWith(GROUP_TAG);
 }
 
 export class StreamWriter {

@@ -111,7 +111,7 @@ function sourceOf({ files, found }: Survey): Found | undefined {
 
 function commandToLoad(survey: Survey): string {
   const tail = sourceOf(survey)?.tail;
-  const accept = tail?.isMarked ? [`truncate -s ${tail.end} ${shellWord(tail.path)}`] : [];
+  const accept = tail?.hasMarker ? [`truncate -s ${tail.end} ${shellWord(tail.path)}`] : [];
   const move = survey.facts.data === "none" ? [] : [moveAside(survey.data)];
   return [...accept, ...move].join(" && ");
 }

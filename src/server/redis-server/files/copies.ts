@@ -99,7 +99,7 @@ async function copyTo(folder: string, { directory }: FileSettings, all: readonly
         folders.add(dirname(copy));
         await disk.makeDirectory(dirname(copy));
         await disk.copy(path, copy);
-        if (path === tail?.path && tail.isMarked) await disk.truncate(copy, tail.end);
+        if (path === tail?.path && tail.hasMarker) await disk.truncate(copy, tail.end);
         await disk.sync(copy);
       }
     }

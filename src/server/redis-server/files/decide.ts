@@ -27,7 +27,7 @@ export interface Facts extends Readonly<Record<Format, FormatFacts>> {
   /**
    * Whether the append-only files end with the marker that kvnode appends once they are outdated.
    */
-  readonly isMarked: boolean;
+  readonly hasMarker: boolean;
   /** Whether kvnode saved the RDB file no earlier than the append-only files. */
   readonly isRdbLatest: boolean;
 }
@@ -62,7 +62,7 @@ function decideOnDisk(facts: Facts): Decision {
   const [current, other] = format === "aof" ? [aof, rdb] : [rdb, aof];
   if (data === "none") return load(facts, format);
   if (data === "mismatch" && exists(current)) {
-    return load(facts, facts.isMarked && facts.isRdbLatest ? "rdb" : format);
+    return load(facts, facts.hasMarker && facts.isRdbLatest ? "rdb" : format);
   }
   if (data !== "intact") return refuse("damaged");
   if (choice === "keep") return KEEP;
@@ -80,13 +80,13 @@ function decideOnDisk(facts: Facts): Decision {
 
 /** Chooses which of Redis's files to load in place of an intact data directory. */
 function replace(facts: Facts): Decision {
-  const { rdb, aof, choice, isMarked } = facts;
+  const { rdb, aof, choice, hasMarker } = facts;
   const isRdbWanted = rdb.state === "foreign" || (choice === "nosave" && exists(rdb));
-  const isAofUnusable = aof.state === "removed" || (aof.state === "own" && isMarked);
+  const isAofUnusable = aof.state === "removed" || (aof.state === "own" && hasMarker);
   return load(facts, isRdbWanted && isAofUnusable ? "rdb" : currentFormat(facts));
 }
 
 function load(facts: Facts, format: Format): Decision {
-  if (format === "aof" && facts.isMarked) return refuse("marked");
+  if (format === "aof" && facts.hasMarker) return refuse("marked");
   return { action: "load", source: exists(facts[format]) ? format : undefined };
 }

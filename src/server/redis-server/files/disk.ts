@@ -17,7 +17,7 @@ export const disk = {
    * Creates an empty flag file. It is synchronous, so that no client can write between the caller's
    * check and the flag that records its result.
    */
-  mark: (path: string) => writeFileSync(path, ""),
+  createEmpty: (path: string) => writeFileSync(path, ""),
   /** Writes and syncs. It blocks, because the commit that follows must wait for these bytes. */
   writeSynced(fd: number, bytes: Buffer, position: number): void {
     own.write(fd, bytes, position);

@@ -45,7 +45,7 @@ export interface Tail {
   readonly path: string;
   /** The file's size without the marker that kvnode appends once the file is outdated. */
   readonly end: number;
-  readonly isMarked: boolean;
+  readonly hasMarker: boolean;
 }
 
 /** The format that Redis would load. */
@@ -111,7 +111,7 @@ export async function find(
     }
     const end = Number.parseInt(checksum.split(" ")[parts.length] ?? "", 10);
     if (!(end < (found.tail?.end ?? 0) && hasOnlyMarkerAfter(file.fd, end))) continue;
-    const torn = await withTail({ path: last, end, isMarked: true });
+    const torn = await withTail({ path: last, end, hasMarker: true });
     if (torn.checksum === checksum) return torn;
   }
   return found;

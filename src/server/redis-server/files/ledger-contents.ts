@@ -11,7 +11,10 @@ export interface Contents {
   readonly originMs?: number | undefined;
   /** The checksums of the files that kvnode has loaded or written. */
   readonly own: readonly string[];
-  /** The formats whose mark ("these files have every write") may be trusted. The default is all. */
+  /**
+   * The formats whose flag file ("these files have every write") may be trusted. The default is
+   * all.
+   */
   readonly complete?: readonly Format[];
   /**
    * The ID of the node's last run. `sequence` is that of the newest write in the run's last save.

@@ -1,6 +1,6 @@
 /**
  * The ledger: a data directory's record of which of Redis's files kvnode has loaded or written.
- * Empty flag files, the marks, say whether those files have every write. See ../DESIGN.md.
+ * Empty *flag files* say whether those files have every write. See ../DESIGN.md.
  */
 
 import { readFileSync } from "node:fs";
@@ -11,11 +11,11 @@ import { invariant } from "#base/invariant.ts";
 import { UsageError } from "#base/process/exit-code.ts";
 import { isPresent } from "#base/tolerate.ts";
 import type { FilesLost } from "#core/contracts/interfaces/storage.ts";
-import { MARKS, removeMarks } from "../../serving/marks.ts";
+import { FLAG_FILES, removeFlagFiles } from "../../serving/flag-files.ts";
 import { disk, ignoreFullDisk, isDiskFull } from "./disk.ts";
 import { FORMATS, type Format, type Found } from "./found.ts";
 import type { Contents } from "./ledger-contents.ts";
-import { Marking } from "./marking.ts";
+import { MarkerWriter } from "./marker-writer.ts";
 import { fromOldLedger, type OldContents } from "./old-ledger.ts";
 
 const LEDGER_FILE = "kvnode.ledger";
@@ -25,10 +25,12 @@ const SECTOR_BYTES = 512;
 export class Ledger {
   contents: Contents;
   /** Appends the marker to outdated append-only files. Undefined for a node in memory. */
-  readonly marking: Marking | undefined;
+  readonly markers: MarkerWriter | undefined;
   /** Checks the files in use. While any is lost, the data directory may be another one. */
   checkFiles: () => FilesLost | undefined = () => undefined;
-  /** Lets the database record that the ledger and the marks of an earlier copy are outdated. */
+  /**
+   * Lets the database record that the ledger and the flag files of an earlier copy are outdated.
+   */
   passMilestone: () => Promise<void> | undefined = () => undefined;
   /** The same before a write, which an earlier copy would otherwise serve after a kill. */
   passMilestoneAtOnce: (syncDirectory: () => void) => void = (syncDirectory) => syncDirectory();
@@ -42,8 +44,8 @@ export class Ledger {
   readonly #savedDetached = new Set<Format>();
   /** The formats whose files have every client write. */
   readonly #covering: Set<Format>;
-  /** Whether a mark on disk may still claim that Redis's files have every write. */
-  #hasFalseMarks = false;
+  /** Whether a flag file on disk may still claim that Redis's files have every write. */
+  #hasFalseFlags = false;
   /** The checksums of files that were removed in this run, since the last save of their format. */
   #forgotten: readonly string[] = [];
   /**
@@ -61,8 +63,8 @@ export class Ledger {
       ? read(join(directory as string, LEDGER_FILE))
       : { version: 2, dialect, own: [] };
     const { complete = FORMATS } = this.contents;
-    this.#covering = new Set(complete.filter((format) => has(MARKS[format])));
-    this.marking = directory === undefined ? undefined : new Marking(directory);
+    this.#covering = new Set(complete.filter((format) => has(FLAG_FILES[format])));
+    this.markers = directory === undefined ? undefined : new MarkerWriter(directory);
   }
 
   owns(found: Found | undefined): boolean {
@@ -136,7 +138,7 @@ export class Ledger {
   reattach() {
     this.#directory = this.#home;
     this.#covering.clear();
-    this.#hasFalseMarks = true;
+    this.#hasFalseFlags = true;
     return {
       complete: async (): Promise<undefined> => {
         await this.update({});
@@ -203,33 +205,33 @@ export class Ledger {
   }
 
   /**
-   * Marks the files of these formats as having every client write. The files must be durable, and
+   * Records that the files of these formats have every client write. The files must be durable, and
    * no client may have written since they were loaded, or since their save began.
    */
   async cover(formats: readonly Format[]): Promise<void> {
     const { complete = FORMATS, saving } = this.contents;
     const isRecorded = saving === undefined && formats.every((it) => complete.includes(it));
     invariant(isRecorded, "only files that the ledger has settled can cover the data");
-    if (!this.detachIfLost()) this.#removeFalseMarks();
+    if (!this.detachIfLost()) this.#removeFalseFlags();
     const directory = this.#directory;
     for (const format of formats) {
-      if (directory !== undefined) disk.mark(join(directory, MARKS[format]));
+      if (directory !== undefined) disk.createEmpty(join(directory, FLAG_FILES[format]));
       this.#covering.add(format);
     }
     if (directory !== undefined) await disk.sync(directory);
   }
 
   /**
-   * Removes the "has every write" marks of all other formats, and the mark of SHUTDOWN NOSAVE. Call
-   * it before clients write.
+   * Removes the "has every write" flag files of all other formats, and the flag file of SHUTDOWN
+   * NOSAVE. Call it before clients write.
    */
   async coverOnly(formats: readonly Format[]): Promise<void> {
     const directory = this.#directory as string;
     const others = FORMATS.filter((format) => !formats.includes(format));
     for (const format of others) this.#covering.delete(format);
-    const paths = [...others, "nosave" as const].map((name) => join(directory, MARKS[name]));
+    const paths = [...others, "nosave" as const].map((name) => join(directory, FLAG_FILES[name]));
     for (const path of paths.filter(isPresent)) await disk.remove(path);
-    // Sync even if nothing was removed here. An earlier process may have removed a mark file and
+    // Sync even if nothing was removed here. An earlier process may have removed a flag file and
     // been killed before it could sync.
     await disk.sync(directory);
   }
@@ -238,7 +240,7 @@ export class Ledger {
   async discardUnsaved(): Promise<void> {
     if (this.detachIfLost() || this.#directory === undefined) return;
     this.beforeCommit();
-    disk.mark(join(this.#directory, MARKS.nosave));
+    disk.createEmpty(join(this.#directory, FLAG_FILES.nosave));
     await disk.sync(this.#directory);
   }
 
@@ -247,10 +249,10 @@ export class Ledger {
    * has succeeded.
    */
   uncover(): void {
-    this.marking?.outdate();
+    this.markers?.outdate();
     if (this.#covering.size === 0) return;
     this.#covering.clear();
-    this.#hasFalseMarks = true;
+    this.#hasFalseFlags = true;
   }
 
   /**
@@ -258,18 +260,18 @@ export class Ledger {
    * space, so a full node can still delete keys. Throws StorageError.
    */
   beforeCommit(): void {
-    const loss = this.#detachedBy ?? (this.#hasFalseMarks && this.checkFiles());
+    const loss = this.#detachedBy ?? (this.#hasFalseFlags && this.checkFiles());
     if (loss) throw loss;
-    this.#removeFalseMarks();
+    this.#removeFalseFlags();
   }
 
-  #removeFalseMarks(): void {
-    this.marking?.markStale();
+  #removeFalseFlags(): void {
+    this.markers?.appendToStale();
     const directory = this.#directory;
-    if (this.#hasFalseMarks && directory !== undefined) {
-      this.passMilestoneAtOnce(() => removeMarks(directory, false));
+    if (this.#hasFalseFlags && directory !== undefined) {
+      this.passMilestoneAtOnce(() => removeFlagFiles(directory, false));
     }
-    this.#hasFalseMarks = false;
+    this.#hasFalseFlags = false;
   }
 }
 

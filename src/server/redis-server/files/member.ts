@@ -11,15 +11,15 @@ import { withAdvice } from "#core/storage/disk/refused-access.ts";
 import { whyNoGroup } from "../../config/redis-files.ts";
 import type { GroupNodeSettings } from "../../config/settings.ts";
 import type { Extension } from "../../serving/extension.ts";
+import { FLAG_FILES, removeFlagFiles } from "../../serving/flag-files.ts";
 import type { NodeStorage } from "../../serving/load-storage.ts";
-import { MARKS, removeMarks } from "../../serving/marks.ts";
 import type { ServeInput } from "../../serving/process.ts";
 import type { FileSettings } from "../file-settings.ts";
 import { disk } from "./disk.ts";
 import { explain } from "./errors.ts";
 import { FORMATS, find, formatOf, locate } from "./found.ts";
 import { Ledger } from "./ledger.ts";
-import { placeIn } from "./marking.ts";
+import { placeIn } from "./marker-writer.ts";
 
 /**
  * Returns the hooks for a group member. They throw UsageError if Redis has changed its files since
@@ -35,7 +35,7 @@ export async function prepareMember(
   const ledger = new Ledger(data);
   const setting = named(members ? "MEMBERS" : role === "leader" ? "FOLLOWERS" : "ROLE");
   const alone = `without ${setting}`;
-  const nosave = join(data, MARKS.nosave);
+  const nosave = join(data, FLAG_FILES.nosave);
   if (isOwnFolder && isPresent(nosave)) {
     throw new UsageError(
       `SHUTDOWN NOSAVE has discarded writes that are still in ${data}. To drop them, start this ` +
@@ -58,13 +58,13 @@ export async function prepareMember(
   logger.warn("redis.files_unused", { reason });
   if (dataDirectory === undefined) return { origin };
   // Detect whether Redis has changed the files since this node last ran alone. `covers` is true
-  // only after such a run, because a group member removes the "has every write" marks.
+  // only after such a run, because a group member removes the "has every write" flag files.
   const hasChanged = isOwnFolder && ledger.covers(found.format) && !ledger.owns(found);
   // If this node may not write the files, they do not belong to the Redis that it has replaced.
   await watchAppendOnly(files, ledger).catch(tolerate([...UNREADABLE, ...DENIED]));
   const beforeJoining = () => {
-    ledger.marking?.markStale();
-    removeMarks(dataDirectory, false);
+    ledger.markers?.appendToStale();
+    removeFlagFiles(dataDirectory, false);
   };
   return {
     origin,
@@ -109,7 +109,7 @@ async function watchAppendOnly(files: FileSettings, ledger: Ledger): Promise<voi
   if (place === undefined) return;
   const isTorn = place.end !== found?.tail?.end;
   if (isTorn && files.loadsTruncated) await disk.truncate(place.path, place.end);
-  ledger.marking?.watch(place, true);
+  ledger.markers?.watch(place, true);
 }
 
 function namesGroup({ record }: Pick<GroupChange, "record">): boolean {
@@ -117,26 +117,26 @@ function namesGroup({ record }: Pick<GroupChange, "record">): boolean {
 }
 
 /**
- * Wraps `storage` so that Redis's files stay marked as having every write until the node joins a
- * group. The marks let a later start as a single node load those files.
+ * Wraps `storage` so that Redis's files stay flagged as having every write until the node joins a
+ * group. The flag files let a later start as a single node load those files.
  */
 function coveredUntilJoined(
   storage: NodeStorage,
   directory: string,
   beforeJoining: () => void,
 ): NodeStorage {
-  for (const path of FORMATS.map((format) => join(directory, MARKS[format]))) {
-    // If a full disk has no room for a mark, a later start asks the operator what to load.
-    const mark = () => isPresent(path) || tolerating(NO_ROOM, () => disk.mark(path));
-    withAdvice(mark, { directory, what: `${path} can't be created` });
+  for (const path of FORMATS.map((format) => join(directory, FLAG_FILES[format]))) {
+    // If a full disk has no room for a flag file, a later start asks the operator what to load.
+    const create = () => isPresent(path) || tolerating(NO_ROOM, () => disk.createEmpty(path));
+    withAdvice(create, { directory, what: `${path} can't be created` });
   }
-  let isMarked = true;
+  let hasFlagFiles = true;
   return {
     ...storage,
     commit(changes) {
-      if (isMarked && changes.some(namesGroup)) {
+      if (hasFlagFiles && changes.some(namesGroup)) {
         beforeJoining();
-        isMarked = false;
+        hasFlagFiles = false;
       }
       storage.commit(changes);
     },

@@ -57,8 +57,8 @@ export class OwnFiles {
     const path = locate(this.#files, format);
     const found = path && tolerating(MISSING, () => statSync(path, { bigint: true }));
     if (!found) return undefined;
-    const isMarkable = format === "aof" && path !== manifestOf(this.#files);
-    return isMarkable ? `${found.ino} ${found.birthtimeNs}` : `${found.ino} ${found.ctimeNs}`;
+    const mayGetMarker = format === "aof" && path !== manifestOf(this.#files);
+    return mayGetMarker ? `${found.ino} ${found.birthtimeNs}` : `${found.ino} ${found.ctimeNs}`;
   }
 
   #hasDataOfOtherRun(): boolean {

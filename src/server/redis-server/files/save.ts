@@ -16,7 +16,7 @@ import { disk, namesIn } from "./disk.ts";
 import { checksumOf, FORMATS, type Format, find, listedIn, locate, manifestOf } from "./found.ts";
 import { toFields } from "./label.ts";
 import type { Ledger } from "./ledger.ts";
-import type { Place } from "./marking.ts";
+import type { Place } from "./marker-writer.ts";
 import { preserveForeign } from "./overwriting.ts";
 import type { OwnFiles } from "./own-files.ts";
 import type { Syncs } from "./syncs.ts";
@@ -106,7 +106,7 @@ export async function save(parts: SaveParts): Promise<number> {
     }
     ownFiles.note(formats);
     await settle(files, ledger);
-    if (place !== undefined) ledger.marking?.watchOnly(place);
+    if (place !== undefined) ledger.markers?.watchOnly(place);
     return bytes;
   } catch (error) {
     // Remove the temporary files now, because they may have filled the disk. If this cleanup fails,
@@ -152,13 +152,13 @@ export async function settle(files: FileSettings, ledger: Ledger): Promise<void>
  * "outdated" marker before any write that it lacks is stored.
  */
 async function watchDraft(target: Target, bytes: number, parts: SaveParts): Promise<Place> {
-  const { marking } = parts.ledger;
+  const { markers } = parts.ledger;
   const [path = target.path] = target.texts.keys();
   const end = path === target.path ? bytes : 0;
   const place = { path, draft: draftPathOf(parts.files, path), end };
-  if (!parts.ledger.detachIfLost()) await marking?.reserve();
-  marking?.watch(place, parts.isStale());
-  marking?.markStale();
+  if (!parts.ledger.detachIfLost()) await markers?.reserve();
+  markers?.watch(place, parts.isStale());
+  markers?.appendToStale();
   return place;
 }
 

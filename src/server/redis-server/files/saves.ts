@@ -43,10 +43,10 @@ export interface SavesParts extends ExtensionParts, Pick<SaveParts, "clocks" | "
   readonly ledger: Ledger;
   readonly logger: Logger;
   /**
-   * Whether a stop must save even if the marks say that the files have every write. In a data
-   * directory that was copied from a running node, the marks may be older than the data.
+   * Whether a stop must save even if the flag files say that the files have every write. In a data
+   * directory that was copied from a running node, the flag files may be older than the data.
    */
-  readonly doubtsMarks: boolean;
+  readonly doubtsFlagFiles: boolean;
 }
 
 interface History {
@@ -343,8 +343,8 @@ export class Saves {
   }
 
   #isSaved(format: Format): boolean {
-    const { ledger, doubtsMarks } = this.#parts;
-    return ledger.covers(format) && (!doubtsMarks || this.#history[format].count > 0);
+    const { ledger, doubtsFlagFiles } = this.#parts;
+    return ledger.covers(format) && (!doubtsFlagFiles || this.#history[format].count > 0);
   }
 
   /**

@@ -239,7 +239,7 @@ class NodeWithFiles implements Extension {
         await completeKeep(start, logger);
       }
       const isWatched = await watchAppendOnly(start);
-      this.#saves = new Saves({ ...shared, ledger, doubtsMarks: !loads && survey.wasRunning });
+      this.#saves = new Saves({ ...shared, ledger, doubtsFlagFiles: !loads && survey.wasRunning });
       const failure = isWatched ? undefined : await this.#saves.save("first", ["aof"]);
       // The append-only files can't be marked as outdated, so Redis would later load them without
       // noticing that writes are missing. Refuse to serve.

@@ -9,7 +9,7 @@ import { DATA_FOLDER, DATABASE_FILE } from "#base/process/data-names.ts";
 import { DENIED, isPresent, tolerate, tolerating, UNREADABLE } from "#base/tolerate.ts";
 import type { StorageError } from "#core/contracts/interfaces/storage.ts";
 import { despiteFailingDisk } from "#core/storage/disk/disk-error.ts";
-import { MARKS } from "../../serving/marks.ts";
+import { FLAG_FILES } from "../../serving/flag-files.ts";
 import { type FileSettings, persists } from "../file-settings.ts";
 import { howToChooseSave, refusalFor } from "./choices.ts";
 import { isCopyFolder, keepLastSave, originalsIn, preserve } from "./copies.ts";
@@ -17,7 +17,7 @@ import { currentFormat, decide } from "./decide.ts";
 import { disk, ignoreFullDisk, namesIn, stamped } from "./disk.ts";
 import { FORMATS, type Format, type Found } from "./found.ts";
 import { Ledger } from "./ledger.ts";
-import { placeIn } from "./marking.ts";
+import { placeIn } from "./marker-writer.ts";
 import { settle } from "./save.ts";
 import { isConsent, KEEP_PREFIX, type Survey, takeSurvey } from "./survey.ts";
 
@@ -78,7 +78,7 @@ export async function prepareStart(files: FileSettings, failure?: StorageError):
     await disk.makeDirectory(data);
     makePrivate(data);
     await disk.sync(directory);
-    disk.mark(join(data, MARKS.loading));
+    disk.createEmpty(join(data, FLAG_FILES.loading));
     await disk.sync(data);
   }
   const ledger = new Ledger(persists(files) ? data : undefined);
@@ -108,7 +108,7 @@ export async function completeLoad({ survey, ledger, source }: Start, logger: Lo
   const complete = source ? [source.format] : FORMATS.filter((it) => found[it] === undefined);
   await ledger.update({ ...newRun(survey, own, complete), isReload });
   await ledger.cover(complete);
-  await disk.remove(join(data, MARKS.loading));
+  await disk.remove(join(data, FLAG_FILES.loading));
   await disk.sync(data);
   const choices = namesIn(files.directory).filter(isConsent);
   for (const name of choices) await disk.remove(join(files.directory, name));
@@ -123,9 +123,10 @@ export async function completeKeep({ survey, ledger }: Start, logger: Logger): P
   const { files, data, found, facts } = survey;
   const isOwn = ({ format }: Found) => facts[format].state === "own";
   // Whether a format's files can still have every write. If the ledger lists no files of the
-  // format, then its "has every write" mark means that the node is empty, and that is still true.
+  // format, then its "has every write" flag file means that the node is empty, and that is still
+  // true.
   const stillCovers = (format: Format) =>
-    facts[format].state === "own" ? !found[format]?.tail?.isMarked : !ledger.records(format);
+    facts[format].state === "own" ? !found[format]?.tail?.hasMarker : !ledger.records(format);
   const all = adoptable(survey);
   const isChosen = facts.choice === "keep";
   const complete = FORMATS.filter((it) => !isChosen && ledger.covers(it) && stillCovers(it));
@@ -158,17 +159,17 @@ export async function completeKeep({ survey, ledger }: Start, logger: Logger): P
  */
 export async function watchAppendOnly({ survey, ledger }: Start): Promise<boolean> {
   const { aof } = survey.found;
-  const { marking } = ledger;
-  if (marking === undefined || aof === undefined || !ledger.owns(aof)) {
+  const { markers } = ledger;
+  if (markers === undefined || aof === undefined || !ledger.owns(aof)) {
     return !survey.files.appendOnly;
   }
   const place = await placeIn(aof).catch(tolerate([...UNREADABLE, ...DENIED]));
   if (place === undefined || place.end !== aof.tail?.end) return false;
-  marking.watch(place, !ledger.covers("aof"));
+  markers.watch(place, !ledger.covers("aof"));
   // Write the marker now if the files are outdated. If that fails, the next commit tries again and
   // reports the reason.
-  despiteFailingDisk(() => marking.markStale());
-  await marking.reserve().catch(ignoreFullDisk);
+  despiteFailingDisk(() => markers.appendToStale());
+  await markers.reserve().catch(ignoreFullDisk);
   return true;
 }
 
@@ -207,11 +208,11 @@ function newRun({ files, facts }: Survey, own: readonly Found[], complete: reado
 export async function recover({ directory }: FileSettings, logger: Logger): Promise<void> {
   const data = join(directory, DATA_FOLDER);
   const replaced = join(directory, REPLACED_FOLDER);
-  if (isPresent(join(data, MARKS.loading))) {
+  if (isPresent(join(data, FLAG_FILES.loading))) {
     for (const name of namesIn(data))
-      if (name !== MARKS.loading) await disk.remove(join(data, name));
+      if (name !== FLAG_FILES.loading) await disk.remove(join(data, name));
     await disk.sync(data);
-    await disk.remove(join(data, MARKS.loading));
+    await disk.remove(join(data, FLAG_FILES.loading));
     await disk.sync(data);
   }
   if (!isPresent(replaced)) return;

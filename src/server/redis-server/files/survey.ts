@@ -6,7 +6,7 @@ import { DATA_FOLDER, DATABASE_FILE } from "#base/process/data-names.ts";
 import { isPresent, tolerate, tolerating, UNREADABLE } from "#base/tolerate.ts";
 import type { StorageError } from "#core/contracts/interfaces/storage.ts";
 import { logPathsOf } from "#core/storage/database/data-directory.ts";
-import { MARKS } from "../../serving/marks.ts";
+import { FLAG_FILES } from "../../serving/flag-files.ts";
 import { type FileSettings, persists } from "../file-settings.ts";
 import type { Facts, FileState } from "./decide.ts";
 import { type Format, type Found, find, formatOf, locate } from "./found.ts";
@@ -48,7 +48,7 @@ export async function takeSurvey(files: FileSettings, ledger: Ledger, failure?: 
   const parts = { files, data, ledger, found, keepPath };
   const outdated = whyOlderThanSave(parts, ledger.contents.sequence ?? 0);
   const damage = failure?.damage ?? (outdated === undefined ? undefined : "mismatch");
-  const nosave = isPresent(join(data, MARKS.nosave)) ? "nosave" : undefined;
+  const nosave = isPresent(join(data, FLAG_FILES.nosave)) ? "nosave" : undefined;
   const factsOf = (format: Format) => ({
     state: stateOf(format, parts),
     covers: ledger.covers(format) || (ledger.isUnused && !ledger.owns(found[format])),
@@ -59,7 +59,7 @@ export async function takeSurvey(files: FileSettings, ledger: Ledger, failure?: 
     choice: isPresent(keepPath) ? "keep" : nosave,
     rdb: factsOf("rdb"),
     aof: factsOf("aof"),
-    isMarked: aof?.tail?.isMarked ?? false,
+    hasMarker: aof?.tail?.hasMarker ?? false,
     isRdbLatest: rdb?.label !== undefined && !isEarlier(rdb.label, aof?.label),
   };
   const wasRunning = [`${database}-wal`, ...logPathsOf(database)].some(isPresent);

@@ -150,10 +150,10 @@ export class FileWatch {
       if (isRemoved) logger.info("redis.files_removed", { path });
     }
     // A client may have written while the files were missing, so they may still need the marker.
-    if (files.appendOnly && found?.tail?.isMarked === false && !ledger.covers(format)) {
-      ledger.marking?.watch(found.tail, true);
+    if (files.appendOnly && found?.tail?.hasMarker === false && !ledger.covers(format)) {
+      ledger.markers?.watch(found.tail, true);
       // If this fails, the next commit tries again and reports the reason.
-      despiteFailingDisk(() => ledger.marking?.markStale());
+      despiteFailingDisk(() => ledger.markers?.appendToStale());
     }
     return true;
   }

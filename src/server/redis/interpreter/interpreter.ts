@@ -8,7 +8,7 @@ import { kindOf, runsScript } from "#core/contracts/requests/transaction.ts";
 import type { Interpreter } from "#core/engine/interpreter.ts";
 import type { Interpreted, View } from "#core/engine/view.ts";
 import { LISTING_SCRIPT } from "../commands/keys/multi-listing.ts";
-import { CALL_MARKS } from "../commands/scripting/functions.ts";
+import { CALL_TAGS } from "../commands/scripting/functions.ts";
 import { commandOf, lookUp } from "../commands/table/table.ts";
 import { findFunction, sourceOf } from "../functions/stored-libraries.ts";
 import { BudgetExceeded, type Run, type Script } from "../lua/run.ts";
@@ -90,8 +90,8 @@ function evaluate(call: RedisCall, view: View, { server }: InterpreterParts): In
  */
 function runScript(call: RedisCall, view: View, parts: InterpreterParts): Interpreted {
   const named = call.script as CalledScript;
-  const mark = named.sha[0];
-  if (mark === CALL_MARKS.any || mark === CALL_MARKS.readOnly) {
+  const tag = named.sha[0];
+  if (tag === CALL_TAGS.any || tag === CALL_TAGS.readOnly) {
     return runFunction(call, view, parts);
   }
   const isListing = named.sha === LISTING_SCRIPT.sha && !call.writes;
@@ -101,12 +101,12 @@ function runScript(call: RedisCall, view: View, parts: InterpreterParts): Interp
 }
 
 function runFunction(call: RedisCall, view: View, parts: InterpreterParts): Interpreted {
-  const marked = (call.script as CalledScript).sha;
-  const found = findFunction(view, marked.slice(1));
+  const tagged = (call.script as CalledScript).sha;
+  const found = findFunction(view, tagged.slice(1));
   if (found === undefined) return { reply: "-ERR Function not found\r\n", messages: undefined };
   const { sha, flags, library, registeredName: name } = found;
   const onlyReads = flags.includes("no-writes");
-  if (!onlyReads && marked.startsWith(CALL_MARKS.readOnly)) {
+  if (!onlyReads && tagged.startsWith(CALL_TAGS.readOnly)) {
     const reply = "-ERR Can not execute a script with write flag using *_ro command.\r\n";
     return { reply, messages: undefined };
   }

@@ -11,7 +11,7 @@ import { keyArguments, keysUsedBy } from "../commands/toolkit/plans.ts";
 import { reach } from "../commands/toolkit/reach.ts";
 import { BudgetExceeded, type Script, type ScriptHost } from "../lua/run.ts";
 import { runningMs } from "../lua/running-time.ts";
-import { prefixOf, SHARD_MARK } from "../pubsub/channels.ts";
+import { prefixOf, SHARD_TAG } from "../pubsub/channels.ts";
 import type { ChannelKind } from "../pubsub/envelope.ts";
 import { errorReply, failsOneCommand } from "../resp/errors.ts";
 import type { Args } from "../resp/parser.ts";
@@ -137,7 +137,7 @@ export class ScriptSession implements InScript, ScriptHost {
 
   publish(channel: string, message: string, kind: ChannelKind): number {
     this.messages ??= [];
-    if (kind === "shard") this.messages.push(SHARD_MARK);
+    if (kind === "shard") this.messages.push(SHARD_TAG);
     this.messages.push(channel, message);
     this.view.work.writtenBytes += channel.length + message.length + MESSAGE_BYTES;
     const deliveryMs = (this.messages.length / 2) * MS_PER_MESSAGE;

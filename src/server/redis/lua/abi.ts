@@ -133,7 +133,7 @@ export const CLOSURE = {
   luaUpvalues: 20,
   upvalues: 24,
 } as const;
-export const UPVALUE = { slot: 8 } as const;
+export const UPVALUE = { cell: 8 } as const;
 export const DEBUG = { what: 12, source: 16, line: 20 } as const;
 
 /** The `nodes` of a table that has only an array part. */

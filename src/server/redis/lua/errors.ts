@@ -47,8 +47,8 @@ export function protectedCall(machine: Machine, tables: LuaTables, thread: numbe
   api.luaL_checkany(thread, 1);
   const failed = api.lua_pcall(thread, machine.count(thread) - 1, 0) !== 0;
   if (failed && api.lua_type(thread, -1) === TYPE.table) {
-    const message = tables.field(machine.int(machine.slot(thread, -1)), "err", TYPE.string);
-    if (message !== 0) machine.copyValue(message, machine.slot(thread, -1));
+    const message = tables.field(machine.int(machine.cell(thread, -1)), "err", TYPE.string);
+    if (message !== 0) machine.copyValue(message, machine.cell(thread, -1));
   }
   api.lua_pushboolean(thread, failed ? 0 : 1);
   api.lua_insert(thread, 1);
@@ -73,14 +73,14 @@ export function missingGlobal(machine: Machine, thread: number): number {
  * and line.
  */
 export function failureReply(machine: Machine, tables: LuaTables, sha = ""): string {
-  const slot = machine.slot(machine.main, -1);
-  if (machine.typeAt(slot) !== TYPE.table) {
+  const cell = machine.cell(machine.main, -1);
+  if (machine.typeAt(cell) !== TYPE.table) {
     // The error is not a table, so the message handler has failed too.
     const text =
-      machine.typeAt(slot) === TYPE.string ? machine.stringAt(slot) : "execution failure";
+      machine.typeAt(cell) === TYPE.string ? machine.stringAt(cell) : "execution failure";
     return scriptErrorReply(`ERR Error running script f_${sha}, ${text.slice(0, 100)}`);
   }
-  const table = machine.int(slot);
+  const table = machine.int(cell);
   const field = (name: "err" | "source" | "line"): string | undefined => {
     const string = tables.field(table, name, TYPE.string);
     if (string !== 0) return untilZero(machine.stringAt(string));
@@ -93,11 +93,11 @@ export function failureReply(machine: Machine, tables: LuaTables, sha = ""): str
   return scriptErrorReply(`${message} script: ${sha}, on ${source}:${line}.`);
 }
 
-/** Returns `tostring` of the number in a slot. */
-function luaText(machine: Machine, slot: number): string {
+/** Returns `tostring` of the number in a cell. */
+function luaText(machine: Machine, cell: number): string {
   const { api, main } = machine;
   api.lua_pushnil(main);
-  machine.copyValue(slot, machine.slot(main, -1));
+  machine.copyValue(cell, machine.cell(main, -1));
   const text = machine.cString(api.lua_tolstring(main, -1, 0));
   api.lua_settop(main, -2);
   return text;

@@ -3,8 +3,8 @@ import { invariant } from "#base/invariant.ts";
 import type { Machine } from "./machine.ts";
 import { BudgetExceeded } from "./run.ts";
 
-/** The stack slots that one level of a reply needs. */
-const SLOTS = 5;
+/** The stack cells that one level of a reply needs. */
+const CELLS = 5;
 
 /** Pushes the RESP value that starts at `start`, and returns the position after it. */
 export function pushReply(machine: Machine, thread: number, reply: string, start = 0): number {
@@ -89,7 +89,7 @@ function pushAggregate(machine: Machine, thread: number, reply: string, start: n
   const end = reply.indexOf("\r", start);
   const count = integerIn(reply, start + 1, end);
   let at = end + 2;
-  if (api.lua_checkstack(thread, SLOTS) === 0) throw new BudgetExceeded("memory");
+  if (api.lua_checkstack(thread, CELLS) === 0) throw new BudgetExceeded("memory");
   if (reply[start] === "*") {
     api.lua_createtable(thread, count, 0);
     for (let i = 1; i <= count; i++) {
@@ -114,7 +114,7 @@ function pushAggregate(machine: Machine, thread: number, reply: string, start: n
 
 /** The payload is a format of three letters, a colon and the text. */
 function pushVerbatim(machine: Machine, thread: number, payload: string): void {
-  if (machine.api.lua_checkstack(thread, SLOTS) === 0) throw new BudgetExceeded("memory");
+  if (machine.api.lua_checkstack(thread, CELLS) === 0) throw new BudgetExceeded("memory");
   machine.api.lua_createtable(thread, 0, 1);
   machine.api.lua_createtable(thread, 0, 2);
   machine.pushString(thread, payload, 4);

@@ -19,7 +19,7 @@ export const MAX_COMPILED_SCRIPTS = 2000;
 export const MAX_COMPILED_SOURCE_BYTES = 4 * 1024 * 1024;
 
 /**
- * Fixed slots at the bottom of the main thread's stack, which no script can reach. Index 1 belongs
+ * Fixed cells at the bottom of the main thread's stack, which no script can reach. Index 1 belongs
  * to LuaTables.
  */
 const HANDLER_INDEX = 2;
@@ -76,7 +76,7 @@ export class LuaInterpreter {
       return 1;
     });
     machine.pushFunction(main, (thread) => {
-      this.#created = new WatchedVariables(machine, machine.slot(thread, 1));
+      this.#created = new WatchedVariables(machine, machine.cell(thread, 1));
       return 1;
     });
     api.lua_pcall(main, 2, 0);
@@ -84,7 +84,7 @@ export class LuaInterpreter {
 
     this.#load("return cjson.encode");
     api.lua_pcall(main, 0, 0);
-    const closure = machine.int(machine.slot(main, -1));
+    const closure = machine.int(machine.cell(main, -1));
     this.#jsonConfig = machine.int(closure + CLOSURE.upvalues) + USERDATA.bytes;
     const { start, end } = JSON_SETTINGS;
     const settings = api.memory.buffer.slice(this.#jsonConfig + start, this.#jsonConfig + end);
@@ -116,7 +116,7 @@ export class LuaInterpreter {
     const failed = api.lua_pcall(main, 1, HANDLER_INDEX) !== 0;
     const text = failed
       ? `-ERR Error registering functions: ${failureReply(machine, this.#tables).slice(1)}`
-      : machine.stringAt(machine.slot(main, -1));
+      : machine.stringAt(machine.cell(main, -1));
     api.lua_settop(main, COMPILED_INDEX);
     if (failed) return text;
     return text === "{}" ? scriptErrorReply("ERR No functions registered") : JSON.parse(text);
@@ -158,7 +158,7 @@ export class LuaInterpreter {
     api.lua_settop(main, COMPILED_INDEX + 1);
     const reply = failed
       ? failureReply(machine, this.#tables, called?.name ?? script.sha)
-      : this.#encoder.encode(machine.slot(main, -1), protocol, redis.protocol);
+      : this.#encoder.encode(machine.cell(main, -1), protocol, redis.protocol);
     api.lua_settop(main, COMPILED_INDEX);
     redis.host = undefined;
     this.#restoreJsonSettings();
@@ -196,7 +196,7 @@ export class LuaInterpreter {
     // The shebang's line break stays, so that line numbers are right.
     const code = source.startsWith("#!") ? source.slice(source.indexOf("\n")) : source;
     if (!this.#load(code, isLibrary ? this.#names.library : this.#names.chunk)) {
-      const message = machine.stringAt(machine.slot(main, -1));
+      const message = machine.stringAt(machine.cell(main, -1));
       api.lua_settop(main, COMPILED_INDEX);
       const what = isLibrary ? "function" : "script (new function)";
       return scriptErrorReply(`ERR Error compiling ${what}: ${message}`);
@@ -204,8 +204,8 @@ export class LuaInterpreter {
     if (isLibrary) {
       // This is `lua_setfenv`. The table stays on the stack, so the collector needs no write
       // barrier.
-      const globals = machine.int(machine.slot(main, LIBRARY_GLOBALS_INDEX));
-      machine.setInt(machine.int(machine.slot(main, -1)) + CLOSURE.globals, globals);
+      const globals = machine.int(machine.cell(main, LIBRARY_GLOBALS_INDEX));
+      machine.setInt(machine.int(machine.cell(main, -1)) + CLOSURE.globals, globals);
     }
     // Keys are reused in a cycle. The oldest script is evicted first, so the next key is free.
     const key = (this.#nextKey++ % MAX_COMPILED_SCRIPTS) + 1;

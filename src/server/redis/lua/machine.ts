@@ -191,7 +191,7 @@ export class Machine {
   }
 
   /** The address of the value at a stack index: 1 is the first argument, and -1 the top. */
-  slot(thread: number, index: number): number {
+  cell(thread: number, index: number): number {
     return index > 0
       ? this.int(thread + STATE.base) + (index - 1) * VALUE.size
       : this.int(thread + STATE.top) + index * VALUE.size;
@@ -202,14 +202,14 @@ export class Machine {
     return (this.int(thread + STATE.top) - this.int(thread + STATE.base)) / VALUE.size;
   }
 
-  typeAt(slot: number): number {
-    return this.int(slot + VALUE.type);
+  typeAt(cell: number): number {
+    return this.int(cell + VALUE.type);
   }
 
-  stringAt(slot: number): string {
-    const string = this.int(slot);
+  stringAt(cell: number): string {
+    const string = this.int(cell);
     const index = (string >> 4) & (RECENT.strings - 1);
-    // Lua may have reused the address for a new string, which then lacks the `isCopied` mark.
+    // Lua may have reused the address for a new string, which then lacks the `isCopied` flag.
     if (this.#recentAddresses[index] !== string || this.#bytes[string + STRING.isCopied] === 0) {
       const text = this.text(string + STRING.bytes, this.int(string + STRING.length));
       if (text.length > RECENT.lengthMax) return text;
@@ -223,7 +223,7 @@ export class Machine {
   /** Copies an argument that must be a string or a number. */
   stringArgument(thread: number, index: number): string {
     this.api.luaL_checklstring(thread, index, 0);
-    return this.stringAt(this.slot(thread, index));
+    return this.stringAt(this.cell(thread, index));
   }
 
   text(address: number, length: number): string {
@@ -266,13 +266,13 @@ export class Machine {
    */
   pushStrings(thread: number, texts: readonly string[]): void {
     this.api.lua_createtable(thread, texts.length, 0);
-    let slot = this.int(this.int(this.slot(thread, -1)) + TABLE.array);
+    let cell = this.int(this.int(this.cell(thread, -1)) + TABLE.array);
     for (const text of texts) {
       const address = this.#stage(text, 0, text.length);
-      this.setInt(slot, this.api.luaS_newlstr(thread, address, text.length));
-      this.setInt(slot + VALUE.type, TYPE.string);
+      this.setInt(cell, this.api.luaS_newlstr(thread, address, text.length));
+      this.setInt(cell + VALUE.type, TYPE.string);
       if (address !== SCRATCH) this.api.free_mem(address);
-      slot += VALUE.size;
+      cell += VALUE.size;
     }
   }
 
@@ -303,7 +303,7 @@ export class Machine {
   /** Raises a Lua error that names the caller's line, like `luaL_error`. It never returns. */
   raise(thread: number, message: string): number {
     this.api.luaL_where(thread, 1);
-    this.pushString(thread, this.stringAt(this.slot(thread, -1)) + message);
+    this.pushString(thread, this.stringAt(this.cell(thread, -1)) + message);
     return this.api.lua_error(thread);
   }
 

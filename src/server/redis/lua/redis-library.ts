@@ -120,24 +120,24 @@ export class RedisLibrary {
   #arguments(thread: number): string[] | undefined {
     const machine = this.#machine;
     const args: string[] = [];
-    const end = machine.slot(thread, 0);
+    const end = machine.cell(thread, 0);
     let bytes = 0;
-    for (let slot = machine.slot(thread, 1); slot < end; slot += VALUE.size) {
-      const type = machine.typeAt(slot);
+    for (let cell = machine.cell(thread, 1); cell < end; cell += VALUE.size) {
+      const type = machine.typeAt(cell);
       if (type === TYPE.string) {
-        bytes += machine.int(machine.int(slot) + STRING.length);
+        bytes += machine.int(machine.int(cell) + STRING.length);
         machine.checkSize(bytes);
-        args.push(machine.stringAt(slot));
-      } else if (type === TYPE.number) args.push(this.#numberArgument(slot));
+        args.push(machine.stringAt(cell));
+      } else if (type === TYPE.number) args.push(this.#numberArgument(cell));
       else return undefined;
     }
     return args;
   }
 
-  #numberArgument(slot: number): string {
-    const value = this.#machine.double(slot);
+  #numberArgument(cell: number): string {
+    const value = this.#machine.double(cell);
     // JavaScript hides the sign of a NaN, which is the highest bit of its second word.
-    if (Number.isNaN(value) && this.#machine.int(slot + 4) < 0) return "-nan";
+    if (Number.isNaN(value) && this.#machine.int(cell + 4) < 0) return "-nan";
     // Adding 0 turns −0 into 0.
     return numberText(value + 0);
   }
@@ -147,7 +147,7 @@ export class RedisLibrary {
     if (machine.count(thread) !== 1 || machine.api.lua_type(thread, 1) !== TYPE.string) {
       pushError(machine, thread, "ERR wrong number or type of arguments");
     } else if (field === "err") {
-      const message = untilZero(machine.stringAt(machine.slot(thread, 1)));
+      const message = untilZero(machine.stringAt(machine.cell(thread, 1)));
       pushError(machine, thread, withErrorCode(message.replace(/^-/, "")));
     } else {
       machine.api.lua_createtable(thread, 0, 1);
@@ -217,7 +217,7 @@ export class RedisLibrary {
   #text(thread: number, index: number): string | undefined {
     const machine = this.#machine;
     if (machine.api.lua_tolstring(thread, index, 0) === 0) return undefined;
-    return machine.stringAt(machine.slot(thread, index));
+    return machine.stringAt(machine.cell(thread, index));
   }
 
   #raise(thread: number, message: string): number {

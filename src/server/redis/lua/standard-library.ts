@@ -22,7 +22,7 @@ export function toNumber(machine: Machine, thread: number): number {
   const count = machine.count(thread);
   const base = count < 2 ? 10 : api.luaL_optinteger(thread, 2, 10);
   if (base === 10) {
-    const value = count === 0 ? undefined : smallInteger(machine, machine.slot(thread, 1));
+    const value = count === 0 ? undefined : smallInteger(machine, machine.cell(thread, 1));
     if (value === undefined) return api.luaB_tonumber(thread);
     api.lua_pushnumber(thread, value);
     return 1;
@@ -78,9 +78,9 @@ export function clock({ api }: Machine, thread: number): number {
 }
 
 /** Returns the value of a string that has only a few digits. */
-function smallInteger(machine: Machine, slot: number): number | undefined {
-  if (machine.typeAt(slot) !== TYPE.string) return undefined;
-  const string = machine.int(slot);
+function smallInteger(machine: Machine, cell: number): number | undefined {
+  if (machine.typeAt(cell) !== TYPE.string) return undefined;
+  const string = machine.int(cell);
   const length = machine.int(string + STRING.length);
   if (length === 0 || length > EXACT_DIGITS) return undefined;
   let value = 0;

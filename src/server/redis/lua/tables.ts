@@ -21,7 +21,7 @@ type Field = (typeof FIELDS)[number];
 
 /**
  * Finds values in Lua tables. The methods take a table as its address in Lua's memory, and return a
- * value as the address of the slot that holds it.
+ * value as the address of the cell that holds it.
  */
 export class LuaTables {
   readonly #machine: Machine;
@@ -36,7 +36,7 @@ export class LuaTables {
     api.lua_createtable(main, FIELDS.length, 0);
     for (const [i, name] of FIELDS.entries()) {
       machine.pushString(main, name);
-      this.#names[name] = machine.int(machine.slot(main, -1));
+      this.#names[name] = machine.int(machine.cell(main, -1));
       api.lua_rawseti(main, -2, i + 1);
     }
   }
@@ -48,8 +48,8 @@ export class LuaTables {
 
   /** Returns a field's value if it has this type, and otherwise 0. */
   field(table: number, name: Field, type: number): number {
-    const slot = this.#machine.api.luaH_getstr(table, this.#names[name]);
-    return this.#machine.typeAt(slot) === type ? slot : 0;
+    const cell = this.#machine.api.luaH_getstr(table, this.#names[name]);
+    return this.#machine.typeAt(cell) === type ? cell : 0;
   }
 
   /** Returns `table[index]`, which may be nil. */

@@ -45,36 +45,36 @@ export class ReplyEncoder {
   }
 
   /**
-   * Encodes the value in a slot for a client of this protocol. The protocol that the script chose
+   * Encodes the value in a cell for a client of this protocol. The protocol that the script chose
    * affects only booleans. The reply's size is limited, because one table may occur in it many
    * times.
    */
-  encode(slot: number, protocol: 2 | 3, scriptProtocol: 2 | 3): string {
+  encode(cell: number, protocol: 2 | 3, scriptProtocol: 2 | 3): string {
     this.#resp3 = protocol === 3;
     this.#hasBooleans = scriptProtocol === 3;
     this.#bytes = 0;
     this.#elements = 0;
     try {
-      return this.#value(slot, 0);
+      return this.#value(cell, 0);
     } catch (error) {
       if (error !== TOO_DEEP) throw error;
       return scriptErrorReply(`ERR ${TOO_DEEP.message}`);
     }
   }
 
-  #value(slot: number, depth: number): string {
+  #value(cell: number, depth: number): string {
     const machine = this.#machine;
     this.#spend(REPLY_PIECE_BYTES);
     if (++this.#elements % 64 === 0) machine.checkDeadline();
-    switch (machine.typeAt(slot)) {
+    switch (machine.typeAt(cell)) {
       case TYPE.number:
-        return `:${integerOf(machine.double(slot))}\r\n`;
+        return `:${integerOf(machine.double(cell))}\r\n`;
       case TYPE.string:
-        return bulk(this.#string(slot));
+        return bulk(this.#string(cell));
       case TYPE.table:
-        return this.#table(machine.int(slot), depth + 1);
+        return this.#table(machine.int(cell), depth + 1);
       case TYPE.boolean: {
-        const value = machine.int(slot) !== 0;
+        const value = machine.int(cell) !== 0;
         if (this.#hasBooleans && this.#resp3) return value ? "#t\r\n" : "#f\r\n";
         if (value) return ":1\r\n";
         if (this.#hasBooleans) return ":0\r\n";
@@ -90,9 +90,9 @@ export class ReplyEncoder {
     if (typed !== undefined) return typed;
     let elements = "";
     for (let count = 0; ; count++) {
-      const slot = tables.element(table, count + 1);
-      if (this.#machine.typeAt(slot) === TYPE.nil) return `*${count}\r\n${elements}`;
-      elements += this.#value(slot, depth);
+      const cell = tables.element(table, count + 1);
+      if (this.#machine.typeAt(cell) === TYPE.nil) return `*${count}\r\n${elements}`;
+      elements += this.#value(cell, depth);
     }
   }
 
@@ -146,8 +146,8 @@ export class ReplyEncoder {
     return `*${kind === "%" ? 2 * count : count}\r\n${elements}`;
   }
 
-  #string(slot: number): string {
-    const text = this.#machine.stringAt(slot);
+  #string(cell: number): string {
+    const text = this.#machine.stringAt(cell);
     this.#spend(text.length);
     return text;
   }

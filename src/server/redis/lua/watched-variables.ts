@@ -20,18 +20,18 @@ export class WatchedVariables {
   readonly #words: readonly number[];
   #hasChanged = false;
 
-  /** `root` is the slot of a table with the functions. */
+  /** `root` is the cell of a table with the functions. */
   constructor(machine: Machine, root: number) {
     this.#machine = machine;
     const objects = new Set([machine.int(root)]);
     for (const object of objects) {
-      for (const slot of this.#slotsOf(object)) {
+      for (const cell of this.#cellsOf(object)) {
         this.#hasChanged ||= this.#addresses.length > WORDS_MAX;
         if (this.#hasChanged) break;
-        const type = machine.typeAt(slot);
-        this.#addresses.push(slot + VALUE.type, slot);
-        if (type === TYPE.number) this.#addresses.push(slot + 4);
-        if (type >= TYPE.string) objects.add(machine.int(slot));
+        const type = machine.typeAt(cell);
+        this.#addresses.push(cell + VALUE.type, cell);
+        if (type === TYPE.number) this.#addresses.push(cell + 4);
+        if (type >= TYPE.string) objects.add(machine.int(cell));
       }
     }
     this.#words = this.#addresses.map((address) => machine.int(address));
@@ -47,9 +47,9 @@ export class WatchedVariables {
   }
 
   /**
-   * Yields the slots of an object's values, and adds the object's own fields to the watched words.
+   * Yields the cells of an object's values, and adds the object's own fields to the watched words.
    */
-  *#slotsOf(object: number): Generator<number> {
+  *#cellsOf(object: number): Generator<number> {
     const machine = this.#machine;
     const type = machine.byte(object + OBJECT.type);
     if (type === TYPE.string) {
@@ -70,7 +70,7 @@ export class WatchedVariables {
       for (let at = 0; at < machine.byte(object + CLOSURE.upvalueCount); at++) {
         yield machine.byte(object + CLOSURE.isC)
           ? object + CLOSURE.upvalues + at * VALUE.size
-          : machine.int(machine.int(object + CLOSURE.luaUpvalues + 4 * at) + UPVALUE.slot);
+          : machine.int(machine.int(object + CLOSURE.luaUpvalues + 4 * at) + UPVALUE.cell);
       }
     } else this.#hasChanged = true;
   }

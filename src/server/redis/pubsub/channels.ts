@@ -38,10 +38,10 @@ export const SENTINEL_CHANNELS: ReadonlySet<string> = new Set([
 const OF_KEYS = /^(?:__key(?:space@|event@|\*)|__redis__:invalidate$)/;
 
 /**
- * In a script's list of messages, this mark says that the next channel is a shard channel. It is
+ * In a script's list of messages, this tag says that the next channel is a shard channel. It is
  * unambiguous, because scripts can't publish to a channel of this name.
  */
-export const SHARD_MARK = SWITCH_MASTER;
+export const SHARD_TAG = SWITCH_MASTER;
 
 export interface Recipient {
   readonly mailbox: Mailbox;

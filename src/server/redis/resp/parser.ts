@@ -436,9 +436,9 @@ const recentArgs = new Array<string>(256).fill("");
  */
 export function argAt(text: string, start: number, end: number): string {
   if (end - start > SHORT_BYTES) return text.slice(start, end);
-  let slot = 0;
-  for (let at = start; at < end; at++) slot = (slot * 31 + text.charCodeAt(at)) & 0xff;
-  const recent = recentArgs[slot] as string;
+  let cell = 0;
+  for (let at = start; at < end; at++) cell = (cell * 31 + text.charCodeAt(at)) & 0xff;
+  const recent = recentArgs[cell] as string;
   let isSame = recent.length === end - start;
   for (let at = start; isSame && at < end; at++) {
     isSame = recent.charCodeAt(at - start) === text.charCodeAt(at);
@@ -447,6 +447,6 @@ export function argAt(text: string, start: number, end: number): string {
   // Copy instead of slicing: a slice would keep the whole input string in memory.
   let arg = "";
   for (let at = start; at < end; at++) arg += text[at];
-  recentArgs[slot] = arg;
+  recentArgs[cell] = arg;
   return arg;
 }

@@ -143,7 +143,7 @@ export class Registers {
 
 /** A cache of recent estimates, indexed by the low bits of the hash of the HyperLogLogs. */
 const ESTIMATES: { readonly hash: bigint; readonly count: bigint }[] = [];
-const SLOT_BITS = 12;
+const CELL_BITS = 12;
 
 /**
  * Estimates the cardinality of the union of the values. Results are cached by a hash of the values,
@@ -159,13 +159,13 @@ export function countOf(values: Iterable<Bytes | undefined>, work: Work): bigint
     hash = Bun.hash.wyhash(asBuffer(bytes), hash);
     present.push(bytes);
   }
-  const slot = Number(BigInt.asUintN(SLOT_BITS, hash));
-  const known = ESTIMATES[slot];
+  const cell = Number(BigInt.asUintN(CELL_BITS, hash));
+  const known = ESTIMATES[cell];
   if (known?.hash === hash) return known.count;
   const registers = new Registers();
   for (const bytes of present) registers.merge(bytes);
-  ESTIMATES[slot] = { hash, count: registers.estimate() };
-  return ESTIMATES[slot].count;
+  ESTIMATES[cell] = { hash, count: registers.estimate() };
+  return ESTIMATES[cell].count;
 }
 
 function asBuffer(bytes: Bytes): Buffer {

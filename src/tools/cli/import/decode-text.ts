@@ -48,16 +48,16 @@ const INVALID = Uint8Array.of(0xff);
 function* transcode(file: ByteFile, encoding: string): Generator<Uint8Array> {
   const strict = iconv.getDecoder(encoding, { fatal: true });
   // The error of the strict decoder has no position, so a second one marks that with U+FFFD.
-  const marking = iconv.getDecoder(encoding);
+  const lenient = iconv.getDecoder(encoding);
   for (const bytes of file.chunks()) {
-    const text = marking.write(bytes);
+    const text = lenient.write(bytes);
     if (!succeeds(() => strict.write(bytes))) {
       yield Buffer.concat([Buffer.from(text.replace(/\ufffd.*/s, "")), INVALID]);
       return;
     }
     yield Buffer.from(text);
   }
-  yield succeeds(() => strict.end()) ? Buffer.from(marking.end() ?? "") : INVALID;
+  yield succeeds(() => strict.end()) ? Buffer.from(lenient.end() ?? "") : INVALID;
 }
 
 /** Throws WrongFile unless all of the file was valid text. */

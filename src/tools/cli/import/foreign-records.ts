@@ -12,10 +12,10 @@ import { fieldOf, type JsonRecord } from "./json-record.ts";
 interface ForeignStore {
   readonly name: "etcd" | "Consul";
   /** The fields that identify its records, besides the key. */
-  readonly marks: readonly string[];
+  readonly signature: readonly string[];
   /**
    * If set, a record matches only if it has no fields besides these. This is needed when the fields
-   * in `marks` are too common to identify the store.
+   * in `signature` are too common to identify the store.
    */
   readonly only?: readonly string[];
   readonly key: string;
@@ -27,11 +27,11 @@ interface ForeignStore {
 
 const STORES: readonly ForeignStore[] = [
   // etcdctl get -w json, and the gRPC gateway.
-  { name: "etcd", marks: ["mod_revision"], key: "key", value: "value", lease: "lease" },
+  { name: "etcd", signature: ["mod_revision"], key: "key", value: "value", lease: "lease" },
   // consul kv export.
   {
     name: "Consul",
-    marks: ["flags", "value"],
+    signature: ["flags", "value"],
     only: ["key", "flags", "value", "namespace", "partition"],
     key: "key",
     value: "value",
@@ -40,7 +40,7 @@ const STORES: readonly ForeignStore[] = [
   // GET /v1/kv/?recurse.
   {
     name: "Consul",
-    marks: ["ModifyIndex", "Value"],
+    signature: ["ModifyIndex", "Value"],
     key: "Key",
     value: "Value",
     lease: "Session",
@@ -52,8 +52,8 @@ const STORES: readonly ForeignStore[] = [
 export function foreignStoreOf({ fields }: JsonRecord): ForeignStore | undefined {
   const hasOnly = (names: readonly string[]) => [...fields.keys()].every((n) => names.includes(n));
   return STORES.find(
-    ({ key, marks, only }) =>
-      marks.every((mark) => fields.has(mark)) && fields.has(key) && (!only || hasOnly(only)),
+    ({ key, signature, only }) =>
+      signature.every((name) => fields.has(name)) && fields.has(key) && (!only || hasOnly(only)),
   );
 }
 
@@ -70,7 +70,7 @@ export function foreignEntry(
   const { at } = record;
   const fail = (problem: string) => new WrongFile(problem, at);
   const looks = `this looks like an export of ${store.name}`;
-  const otherwise = `or remove the field "${store.marks[0]}" if it is not one.`;
+  const otherwise = `or remove the field "${store.signature[0]}" if it is not one.`;
   if (selectsColumns(options)) throw fail(`${looks}; omit the column options, ${otherwise}`);
   const keyField = fieldOf(record, store.key);
   const isPlainKey = store.name === "Consul" && typeof keyField === "string";

@@ -138,13 +138,13 @@ class Index {
   readonly #outside: Open = { isArray: true, children: emptyList(), child: undefined };
   readonly #open: Open[] = [];
   /** The last bracket or comma. */
-  #mark: TokenType | undefined;
-  #markEnd: number;
+  #lastToken: TokenType | undefined;
+  #lastTokenEnd: number;
 
   constructor(scratch: Scratch, range: Range) {
     this.#scratch = scratch;
     this.#range = range;
-    this.#markEnd = range.start;
+    this.#lastTokenEnd = range.start;
   }
 
   add(token: TokenType, at: number): void {
@@ -164,8 +164,8 @@ class Index {
         throw new WrongFile(`a value is nested more than ${MAX_NESTING} levels deep.`, at);
       }
     }
-    this.#mark = token;
-    this.#markEnd = at + 1;
+    this.#lastToken = token;
+    this.#lastTokenEnd = at + 1;
   }
 
   /** Undefined if the value is missing or incomplete. */
@@ -177,8 +177,8 @@ class Index {
   /** A short JSON text that leaves a parser in the state that this one had at `start`. */
   resumption(): { context: string; start: number } {
     const open = this.#open.map(({ isArray }) => (isArray ? "[" : '{"":')).join("");
-    const start = this.#markEnd;
-    switch (this.#mark) {
+    const start = this.#lastTokenEnd;
+    switch (this.#lastToken) {
       case undefined:
       case TokenType.LEFT_BRACKET:
         return { context: open, start };

@@ -50,21 +50,21 @@ function rowOf(resources: NodeResources & Versioned, memory: MemoryStatus): stri
   const longestMs = stalls?.longestMs ?? 0;
   return [
     node,
-    mark(isHigh(memory), share),
-    mark(
+    highlight(isHigh(memory), share),
+    highlight(
       hasManyTombstones(resources),
       tombstones === 0 ? "0" : `${tombstones} (${size(tombstoneBytes)})`,
     ),
     String(evictedKeys),
     String(refusedWrites + (diskRoom?.refusedWrites ?? 0)),
-    diskRoom ? mark(isDiskHigh(resources), size(diskRoom.roomBytes)) : "-",
-    durable && disk ? mark(disk.slow, duration(disk.commitMs)) : "no disk",
-    longestMs === 0 ? "none" : mark(longestMs >= STALL_LONG_MS, duration(longestMs)),
+    diskRoom ? highlight(isDiskHigh(resources), size(diskRoom.roomBytes)) : "-",
+    durable && disk ? highlight(disk.slow, duration(disk.commitMs)) : "no disk",
+    longestMs === 0 ? "none" : highlight(longestMs >= STALL_LONG_MS, duration(longestMs)),
     releaseOf(resources),
   ];
 }
 
-function mark(needsAttention: boolean, text: string): string {
+function highlight(needsAttention: boolean, text: string): string {
   return needsAttention ? colors.yellow(text) : text;
 }
 

@@ -31,7 +31,7 @@ export function formatOption(...others: string[]): Option {
 
 /**
  * Starts the type of a row whose key and value have passed `escapeCell`. Other rows, as in
- * handwritten files and the exports of earlier releases, may contain the same marks as data.
+ * handwritten files and the exports of earlier releases, may contain the same characters as data.
  */
 export const ESCAPED = "escaped-";
 

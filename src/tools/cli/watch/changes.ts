@@ -22,12 +22,12 @@ export interface KeyChange {
  * `catching-up` and `caught-up` enclose a gap, in which changes may be skipped or merged. After
  * `reset` the whole state follows.
  */
-export interface Marker {
+export interface Notice {
   readonly event: "catching-up" | "caught-up" | "reset";
   readonly text: string;
 }
 
-export type Change = KeyChange | Marker;
+export type Change = KeyChange | Notice;
 
 const BACKOFF = { minMs: 250, maxMs: 250 };
 
@@ -45,7 +45,7 @@ export async function* watchChanges(
   const after = state ? undefined : "now";
   let inGap = true;
   await client.connect();
-  yield marker("catching-up");
+  yield notice("catching-up");
   for await (const event of followWatch(sourceOf(client, prefix), { after })) {
     if (event.event === "caught-up" && !inGap) continue;
     if (event.event === "caught-up" || event.event === "catching-up")
@@ -102,7 +102,7 @@ async function* eventsWithNotes(node: string, stream: ReadableStream<Uint8Array>
 
 function changesIn({ event: name, data }: StreamEvent): readonly Change[] {
   if (name === "put" || name === "delete") return [changeOf(name, data)];
-  if (name === "catching-up" || name === "caught-up" || name === "reset") return [marker(name)];
+  if (name === "catching-up" || name === "caught-up" || name === "reset") return [notice(name)];
   if (name !== "batch") return [];
   return elementTexts(memberTexts(data).get("changes") ?? "[]").map((text, index, all) => {
     const members = memberTexts(text);
@@ -115,7 +115,7 @@ function changeOf(event: "put" | "delete", text: string): KeyChange {
   return { event, text: `{"event":"${event}",${text.slice(1)}` };
 }
 
-function marker(event: Marker["event"]): Marker {
+function notice(event: Notice["event"]): Notice {
   return { event, text: `{"event":"${event}"}` };
 }
 
@@ -129,8 +129,8 @@ export function withMore({ event, text }: KeyChange, more: boolean): KeyChange {
 
 /**
  * Prints the initial state as one batch of changes, without the `catching-up` and `caught-up`
- * markers. Scripts expect only changes from a watch that is never interrupted. If the watch starts
- * with a `reset`, the markers are kept.
+ * notices. Scripts expect only changes from a watch that is never interrupted. If the watch starts
+ * with a `reset`, the notices are kept.
  */
 export async function* withPlainStart(changes: AsyncGenerator<Change>): AsyncGenerator<Change> {
   let last: KeyChange | undefined;
@@ -138,7 +138,7 @@ export async function* withPlainStart(changes: AsyncGenerator<Change>): AsyncGen
     const change = next.value;
     if (change.event === "catching-up") continue;
     if (last !== undefined) yield withMore(last, change.event !== "caught-up");
-    if (change.event === "reset") yield* [marker("catching-up"), change];
+    if (change.event === "reset") yield* [notice("catching-up"), change];
     if (change.event !== "put" && change.event !== "delete") break;
     last = change;
   }

@@ -24,10 +24,10 @@ export function persists({ appendOnly, hasSaveRules }: Configuration): boolean {
 
 export function allowedAtStart(directory: string, config: Configuration, last?: LastRun) {
   const contents = contentsOf(directory);
-  const isMarked = config.appendOnly && contents.isMarked;
+  const hasMarker = config.appendOnly && contents.hasMarker;
   // Redis would start empty without append-only files, and kvnode never loads marked ones.
-  const mayLoadRdb = config.appendOnly && (!holds(directory, AOF) || (isMarked && !!last));
-  if (last === undefined) return { keep: false, load: true, refuse: isMarked, mayLoadRdb };
+  const mayLoadRdb = config.appendOnly && (!holds(directory, AOF) || (hasMarker && !!last));
+  if (last === undefined) return { keep: false, load: true, refuse: hasMarker, mayLoadRdb };
   const name = config.appendOnly && (contents[AOF] ?? last.contents[AOF]) ? AOF : RDB;
   const isSame = (each: Name) => contents[each] === last.contents[each];
   const isSameFormat = config.appendOnly === last.appendOnly;
@@ -42,7 +42,7 @@ export function allowedAtStart(directory: string, config: Configuration, last?: 
   return {
     keep,
     load: !isRestart && (last.isDiscarded || !last.hasUnsavedWrites),
-    refuse: !isRestart && (isMarked || !isSettled),
+    refuse: !isRestart && (hasMarker || !isSettled),
     mayLoadRdb,
   };
 }

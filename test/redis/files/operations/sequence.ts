@@ -193,8 +193,8 @@ export class Sequence implements SeededSequence {
   #giveOracleFiles(from: string): void {
     for (const name of this.#config.appendOnly ? ([RDB] as const) : ([RDB, AOF] as const)) {
       const copy = holds(from, name) ? RESTORES.cp(from, name) : "true";
-      const isMarked = name === AOF && contentsOf(from).isMarked;
-      if (!isMarked) runShell(`rm -rf ${name} && ${copy}`, this.#directories.oracle);
+      const hasMarker = name === AOF && contentsOf(from).hasMarker;
+      if (!hasMarker) runShell(`rm -rf ${name} && ${copy}`, this.#directories.oracle);
     }
   }
 

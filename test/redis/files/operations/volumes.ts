@@ -41,5 +41,5 @@ export function contentsOf(directory: string) {
   const manifest = files[`${AOF}/appendonly.aof.manifest`];
   const listed = [...(manifest ?? "").matchAll(/^file (\S+)/gm)];
   const all = manifest && manifest + listed.map(([, name]) => files[`${AOF}/${name}`]).join("");
-  return { [RDB]: files[RDB], [AOF]: all?.replace(MARKER, ""), isMarked: MARKER.test(all ?? "") };
+  return { [RDB]: files[RDB], [AOF]: all?.replace(MARKER, ""), hasMarker: MARKER.test(all ?? "") };
 }

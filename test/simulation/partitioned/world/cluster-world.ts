@@ -9,7 +9,7 @@ import type { Writes } from "#core/contracts/interfaces/service.ts";
 import type { HeartbeatAnswer } from "#core/contracts/protocol/heartbeat.ts";
 import { partitionOf } from "#core/contracts/protocol/placement.ts";
 import type { Transaction, TransactionAnswer } from "#core/contracts/requests/transaction.ts";
-import { isSlotKey } from "#core/engine/once/slot-record.ts";
+import { isRetryKey } from "#core/engine/once/retry-record.ts";
 import type { Entry } from "#core/entries/formats/entry.ts";
 import { ControllerMachine } from "#playground/simulation/controller-machine.ts";
 import { createStream } from "#playground/simulation/draw.ts";
@@ -256,7 +256,7 @@ export class ClusterWorld extends SimulatedWorld<WorkerMachine> {
           continue;
         }
         // This tombstone may be lost although a retry of its delete is acknowledged.
-        const mayRepeat = writes.some((write) => isSlotKey(write.key));
+        const mayRepeat = writes.some((write) => isRetryKey(write.key));
         watch.removed(mayRepeat ? { ...operation, outcome: "unknown", version } : operation, {
           key,
           value,

@@ -77,7 +77,7 @@ class Leader extends ManualLeader {
 }
 
 function attempt(serial: number, doubtMs?: number): { attempt: Attempt } {
-  return { attempt: { slot: "slot", serial, resumes: false, doubtMs } };
+  return { attempt: { retryId: "node", serial, resumes: false, doubtMs } };
 }
 
 const PENDING = "pending";

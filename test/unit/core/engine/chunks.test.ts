@@ -68,7 +68,7 @@ test("the first new TTL or name writes one chunk, and no later one any", async (
 });
 
 test.each([
-  ["is forwarded", (doubtMs?: number) => ({ attempt: { slot: "node:0", serial: 1, doubtMs } })],
+  ["is forwarded", (doubtMs?: number) => ({ attempt: { retryId: "node:0", serial: 1, doubtMs } })],
   ["has an idempotency key", () => ({ once: { idempotencyKey: "id", fingerprint: "" } })],
 ])("a renewal that %s records no value, and a retry gets it from the key", async (_, fieldsOf) => {
   const { leader, change } = leaderWith("a");
@@ -85,7 +85,7 @@ test("a retried GETEX gets its value, and is indeterminate once that has changed
   const { leader, change } = leaderWith("a");
   const operations = [{ do: "get", key: "a" }, RENEW] as const;
   const send = async (doubtMs?: number) => {
-    const attempt = { slot: "node:0", serial: 1, doubtMs };
+    const attempt = { retryId: "node:0", serial: 1, doubtMs };
     return leader.finish(leader.http(RENEW, { operations, unversioned: true, attempt }));
   };
   await send();

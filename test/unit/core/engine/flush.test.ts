@@ -197,7 +197,7 @@ test("a later backup has nothing of the old keys, and does not wait for the swee
   await flush();
   await ask("SET b 2");
   await group.untilEqual();
-  const { watch } = await group.outcome(service.streamSnapshot());
+  const { watch } = await group.outcome(service.streamBackup());
   const local = [...(group.follower(0).service.rescue()?.entries ?? [])];
   for (const entries of [await group.outcome(untilCaughtUp(watch)), local]) {
     expect(entries.flatMap((entry) => entry?.key ?? []).sort()).toEqual([OTHER_DATABASE, "b"]);
@@ -208,7 +208,7 @@ test("an earlier backup ends with a delete of each old key, without the sweep", 
   const { group, service, ask, flush } = await startGroup();
   await ask(["SET", "page", "x".repeat(30_000)]);
   await ask("SET unread 1");
-  const { watch } = await group.outcome(service.streamSnapshot());
+  const { watch } = await group.outcome(service.streamBackup());
   const first = entriesIn(await group.outcome(watch.next()));
   expect(restored(first)).toContain("a");
   await flush();
@@ -219,7 +219,7 @@ test("an earlier backup ends with a delete of each old key, without the sweep", 
 test("unread downloads and watches delay no reclaiming, and keep only what they need", async () => {
   const { group, service, flush, sweep } = await startGroup();
   const { replica } = group.leader.node.group;
-  await group.outcome(service.streamSnapshot());
+  await group.outcome(service.streamBackup());
   service.watch({ prefix: "", after: undefined });
   using earlier = new Snapshot(replica, 0);
   await flush();

@@ -2,11 +2,11 @@
 import { expect, test } from "bun:test";
 import { ByteWriter } from "#base/encoding/codec.ts";
 import type { Operation } from "#core/contracts/requests/operations.ts";
-import { RECORDED_BYTES_MAX, RecordedRefusal } from "#core/contracts/requests/retry-slot.ts";
+import { RECORDED_BYTES_MAX, RecordedRefusal } from "#core/contracts/requests/retry-id.ts";
 import type { Transaction } from "#core/contracts/requests/transaction.ts";
 import { decodeOutcome } from "#core/engine/once/recorded-outcome.ts";
 import { REMEMBERED_MS } from "#core/engine/once/retention.ts";
-import { slotKeyOf } from "#core/engine/once/slot-record.ts";
+import { retryKeyOf } from "#core/engine/once/retry-record.ts";
 import { absent, OWN_VERSION } from "#core/engine/results.ts";
 import { writeResult } from "#core/engine/wire.ts";
 import { ManualLeader } from "./manual-leader.ts";
@@ -14,9 +14,9 @@ import { ManualLeader } from "./manual-leader.ts";
 const APPEND: Operation = { do: "append", key: "k", value: "x", bytesMax: 1_000 };
 const PUT: Operation = { do: "put", key: "k", value: "1" };
 
-function write(more: Partial<Transaction> = {}, slot = "node:0", serial = 1) {
+function write(more: Partial<Transaction> = {}, retryId = "node:0", serial = 1) {
   const first = (leader: ManualLeader, doubtMs?: number) => {
-    const attempt = { slot, serial, doubtMs };
+    const attempt = { retryId, serial, doubtMs };
     const transaction = { conditions: [], operations: [APPEND], unversioned: true, attempt };
     return leader.engine.execute({ ...transaction, ...more });
   };
@@ -42,11 +42,11 @@ test("a record in the form of release 0.4 has its own version as 0.0", () => {
   expect(decodeOutcome(to.takeByteString(), [PUT]).results[0]?.version).toBe(OWN_VERSION);
 });
 
-test("an idempotency record replaces the slot's, and a retry never outlives it", async () => {
+test("an idempotency record replaces the retry record, and a retry never outlives it", async () => {
   const { first, retry } = write({ once: { idempotencyKey: "a", fingerprint: "" } });
   const leader = new ManualLeader();
   const { version } = await leader.finish(first(leader));
-  expect(leader.replica.get(slotKeyOf({ slot: "node:0" }))).toBeUndefined();
+  expect(leader.replica.get(retryKeyOf({ retryId: "node:0" }))).toBeUndefined();
   expect(await retry(leader)).toMatchObject({ version, replayed: true });
   leader.nowMs += REMEMBERED_MS;
   leader.tick();
@@ -89,7 +89,7 @@ test("a full group records that it has refused a retry", async () => {
   expect(leader.replica.get("k")).toBeUndefined();
 });
 
-test("an attempt is refused once its slot has been used again", async () => {
+test("an attempt is refused once its retry ID has been used again", async () => {
   const leader = new ManualLeader();
   await leader.finish(write({}, "node:0", 2).first(leader));
   expect(() => write().first(leader)).toThrow("A later attempt");

@@ -3,7 +3,7 @@
 import { expect, test } from "bun:test";
 import { recordKeyOf } from "#core/engine/once/request-record.ts";
 import { REMEMBERED_MS } from "#core/engine/once/retention.ts";
-import { slotKeyOf } from "#core/engine/once/slot-record.ts";
+import { retryKeyOf } from "#core/engine/once/retry-record.ts";
 import { stableQuorum } from "#core/entries/group/quorum-entry.ts";
 import { Quota, STEP_ENTRIES } from "#core/entries/quota.ts";
 import { Replica } from "#core/entries/replica.ts";
@@ -67,7 +67,7 @@ test("expiry and the purge do little more in a step than clients have written", 
 
 test.each([
   ["request", recordKeyOf],
-  ["slot", (slot: string) => slotKeyOf({ slot })],
+  ["retry", (retryId: string) => retryKeyOf({ retryId })],
 ])("expiry of %s records gains on a steady writer", (_, keyOf) => {
   const leader = hurried(new ManualLeader());
   for (const step of STEADY_STEPS) {

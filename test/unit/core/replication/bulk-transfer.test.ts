@@ -331,7 +331,7 @@ describe("an interrupted transfer", () => {
     const group = await lagging();
     await group.stallInImage();
     const watch = followWatch(group.late.service.watch({ prefix: "", after: undefined }));
-    const backup = followWatch((await group.outcome(group.leader.service.streamSnapshot())).watch);
+    const backup = followWatch((await group.outcome(group.leader.service.streamBackup())).watch);
     await group.untilHolds(() => backup.caughtUp);
     group.resume(1);
     await group.untilHolds(() => watch.caughtUp && heldAfter(watch.events).has("new0"));

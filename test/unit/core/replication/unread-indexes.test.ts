@@ -127,7 +127,7 @@ const READERS: Record<string, (node: FlushingGroup) => Promise<void>> = {
     expect(await node.ask(["EVAL", script, "0"])).toBe(`:${KEYS}\r\n`);
   },
   async "a backup"(node) {
-    const { watch } = await node.outcome(node.leading.service.streamSnapshot());
+    const { watch } = await node.outcome(node.leading.service.streamBackup());
     expect(await node.outcome(keysUntilCaughtUp(watch))).toEqual(NAMES);
   },
   async "a watch"(node) {

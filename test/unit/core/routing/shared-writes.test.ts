@@ -4,7 +4,7 @@ import { expect, test } from "bun:test";
 import { type KvError, refusal } from "#base/errors.ts";
 import type { Sent } from "#core/contracts/interfaces/forward-port.ts";
 import type { Operation } from "#core/contracts/requests/operations.ts";
-import { RecordedRefusal } from "#core/contracts/requests/retry-slot.ts";
+import { RecordedRefusal } from "#core/contracts/requests/retry-id.ts";
 import { Timing } from "#core/contracts/requests/timing.ts";
 import type { Transaction, TransactionAnswer } from "#core/contracts/requests/transaction.ts";
 import { Router, type RouterParts } from "#core/routing/router.ts";
@@ -162,7 +162,7 @@ test("an attempt that certainly had no effect is followed by single writes, not 
 test("a lost attempt is followed by probes that can't write, and get its recorded reply", () => {
   const { replies, pass, answer, share } = setUp();
   const first = share();
-  const { slot, serial } = first.transaction.attempt ?? {};
+  const { retryId, serial } = first.transaction.attempt ?? {};
   let last = first;
   for (const _ of [1, 2]) {
     last.end({ kind: "lost" });
@@ -170,7 +170,7 @@ test("a lost attempt is followed by probes that can't write, and get its recorde
     expect(last.transaction).toMatchObject({
       operations: ["a", "b"].map((key) => ({ do: "watch", key })),
       conditions: [{ key: "a", version: "" }],
-      attempt: { slot, serial, doubtMs: expect.any(Number) },
+      attempt: { retryId, serial, doubtMs: expect.any(Number) },
     });
   }
   answer(last);

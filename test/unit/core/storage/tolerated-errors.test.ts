@@ -13,7 +13,7 @@ import { Tables } from "#core/storage/database/tables.ts";
 import { Transactions } from "#core/storage/database/transactions.ts";
 import { openSqliteStorage } from "#core/storage/sqlite.ts";
 import { hasControllerStore } from "#core/storage/sqlite-controller.ts";
-import { MARKS, removeMarks } from "#server/serving/marks.ts";
+import { FLAG_FILES, removeFlagFiles } from "#server/serving/flag-files.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../../support/runner/temporary-directory.ts";
 import { copyTo, hasLog, keptIn, open, openModeled, refusalOf } from "./node-files.ts";
 import { changeOf, entriesOf } from "./storage-model.ts";
@@ -95,11 +95,11 @@ describe("a start", () => {
 });
 
 describe("a running node", () => {
-  test("does not write while a mark may still claim that Redis's files have every write", () => {
+  test("does not write while a flag file may claim that Redis's files have every write", () => {
     const directory = newDirectory();
-    fs.writeFileSync(join(directory, MARKS.rdb), "");
-    fail("statSync", MARKS.rdb, "EIO");
-    expect(refusalOf(() => removeMarks(directory))).toContain("(EIO)");
+    fs.writeFileSync(join(directory, FLAG_FILES.rdb), "");
+    fail("statSync", FLAG_FILES.rdb, "EIO");
+    expect(refusalOf(() => removeFlagFiles(directory))).toContain("(EIO)");
   });
 
   test("leaves a file that is in use, but reports a failing disk at the next commit", () => {

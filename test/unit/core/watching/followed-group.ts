@@ -53,7 +53,7 @@ export class FollowedGroup extends MemoryCluster {
 
   /** The contents of an ordinary backup, which has a line for each member, and whole strings. */
   async backedUp() {
-    const { watch } = await this.outcome(this.leader.service.streamSnapshot());
+    const { watch } = await this.outcome(this.leader.service.streamBackup());
     const members = new MemberLines(() => 0);
     const lines: string[] = [];
     for (let isDone = false; !isDone;) {

@@ -140,7 +140,7 @@ describe("the reader", () => {
     expect(parts.map(({ isFirst }) => isFirst)).toEqual([true, false, false, false, false]);
   });
 
-  test("accepts further bytes only in an append-only file, or the mark of redis-cli", () => {
+  test("accepts further bytes only in an append-only file, or the delimiter of redis-cli", () => {
     const file = sampleFile("redis-6");
     const continued = Buffer.concat([file, bytes("*1\r\n")]);
     expect(scratch.read(continued, { isPreamble: true }).end).toBe(file.length);

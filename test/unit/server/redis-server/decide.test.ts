@@ -16,7 +16,7 @@ const VALUES: { [Name in keyof Facts]: Facts[Name][] } = {
   choice: [undefined, "keep", "nosave"],
   rdb: FILES.filter(({ state }) => state !== "ignored"),
   aof: FILES,
-  isMarked: BOOLEANS,
+  hasMarker: BOOLEANS,
   isRdbLatest: BOOLEANS,
 };
 
@@ -32,7 +32,7 @@ function allFacts(): Facts[] {
     all = all.flatMap((facts) => values.map((value) => ({ ...facts, [name]: value })));
   }
   return all.filter(
-    (it) => (exists(it.aof) || !it.isMarked) && (exists(it.rdb) || !it.isRdbLatest),
+    (it) => (exists(it.aof) || !it.hasMarker) && (exists(it.rdb) || !it.isRdbLatest),
   );
 }
 
@@ -57,7 +57,7 @@ const RULES: Record<string, Rule> = {
     holds: ({ action }) => action !== "keep",
   },
   "other files are loaded if the last save had every write": {
-    when: (it) => isOrdinary(it) && currentOf(it).state === "foreign" && !it.isMarked,
+    when: (it) => isOrdinary(it) && currentOf(it).state === "foreign" && !it.hasMarker,
     holds: (decision, it) =>
       it.rdb.covers || it.aof.covers
         ? Bun.deepEquals(decision, { action: "load", source: currentFormat(it) })
@@ -84,11 +84,11 @@ const RULES: Record<string, Rule> = {
     holds: ({ action }) => action === "keep",
   },
   "without kvnode's data, only the marker stops a start": {
-    when: (it) => it.data === "none" && !it.isMarked,
+    when: (it) => it.data === "none" && !it.hasMarker,
     holds: ({ action }) => action === "load",
   },
   "marked files are never loaded": {
-    when: ({ isMarked }) => isMarked,
+    when: ({ hasMarker }) => hasMarker,
     holds: (decision) => decision.action !== "load" || decision.source !== "aof",
   },
   "a mismatched copy gives way to a save, and never to an empty node": {

@@ -3,7 +3,7 @@ import { describe, expect, test } from "bun:test";
 import { type Change, withPlainStart } from "#tools/cli/watch/changes.ts";
 import { holdBackGaps } from "#tools/cli/watch/exec.ts";
 
-/** `a=1` is a put; other words are markers. */
+/** `a=1` is a put; other words are notices. */
 async function* changesOf(words: string): AsyncGenerator<Change> {
   for (const word of words.split(" ")) {
     const [key, value] = word.split("=");

@@ -70,7 +70,7 @@ const LABEL_WIDTH_MIN = 26;
 /** A time above this multiple of the 95th percentile is drawn at the top edge. */
 const OUTLIER_FACTOR = 1.25;
 
-/** Returns the marks of a chart that is `width` CSS pixels wide. */
+/** Returns the shapes of a chart that is `width` CSS pixels wide. */
 export function latencyChart(samples: readonly Sample[], width: number) {
   const runs = toRuns(samples);
   const topMs = topMsOf(samples.map(({ ms }) => ms));

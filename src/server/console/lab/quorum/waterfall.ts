@@ -26,7 +26,7 @@ export interface WaterfallRow {
   readonly theoryX?: number | undefined;
 }
 
-/** Returns the marks of a chart that is about `given` CSS pixels wide. */
+/** Returns the shapes of a chart that is about `given` CSS pixels wide. */
 export function waterfall(write: SeenWrite, given: number) {
   const width = Math.max(WIDTH_LEAST, given);
   const copies = rankedReplicas(write);

@@ -250,8 +250,8 @@ function toExpiry(args: Args, at: number, unit: string, view: View): number {
 
 /** Parses `FIELDS numfields field …`, which must end the command, and returns the fields. */
 function fieldsOf([word = "", count, ...fields]: Args, badCount = BAD_COUNT): Args {
-  const isMarked = word.toUpperCase() === "FIELDS";
-  if (!isMarked) fail("Mandatory argument FIELDS is missing or not at the right position");
+  const hasKeyword = word.toUpperCase() === "FIELDS";
+  if (!hasKeyword) fail("Mandatory argument FIELDS is missing or not at the right position");
   const length = toCount(count, badCount, 1);
   if (length === fields.length) return fields;
   return fail("The `numfields` parameter must match the number of arguments");

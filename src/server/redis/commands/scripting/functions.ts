@@ -24,8 +24,8 @@ import { auditOf } from "../keys/flush.ts";
 import { atNode, inGroup } from "../toolkit/shapes.ts";
 import { checkSharedWrite, kill, scriptPlan } from "./scripts.ts";
 
-/** A function call has one of these marks and the function's name in place of a script's SHA-1. */
-export const CALL_MARKS = { any: "+", readOnly: "=" } as const;
+/** A function call has one of these tags and the function's name in place of a script's SHA-1. */
+export const CALL_TAGS = { any: "+", readOnly: "=" } as const;
 
 const FCALL = { kind: "script", arity: -3, needs: "read" } as const;
 
@@ -93,7 +93,7 @@ function planCall(args: Args, session: NodeSession, mayWrite: boolean): Plan {
   const [, name = "", count = ""] = args;
   if (name.length > NAME_LENGTH_MAX) fail("Function not found");
   if (!/^(0|-?[1-9]\d{0,17})$/.test(count)) fail("Bad number of keys provided");
-  const sha = (mayWrite ? CALL_MARKS.any : CALL_MARKS.readOnly) + name.toLowerCase();
+  const sha = (mayWrite ? CALL_TAGS.any : CALL_TAGS.readOnly) + name.toLowerCase();
   return scriptPlan({ sha, source: "", sendsSource: false }, args, session, mayWrite);
 }
 

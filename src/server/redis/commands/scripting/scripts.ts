@@ -5,7 +5,7 @@ import type { CalledScript, Grant } from "#core/contracts/requests/operations.ts
 import { beyondPrefix, isConfined } from "../../../security/scope.ts";
 import type { Script } from "../../lua/run.ts";
 import { hasFlag } from "../../lua/shebang.ts";
-import { prefixOf, SHARD_MARK } from "../../pubsub/channels.ts";
+import { prefixOf, SHARD_TAG } from "../../pubsub/channels.ts";
 import { mayNotRun, RefusalWithSentence } from "../../resp/errors.ts";
 import type { Args } from "../../resp/parser.ts";
 import {
@@ -179,7 +179,7 @@ function declaredKeys(args: Args, session: NodeSession): string[] {
 function publishAndReply([found = {}]: readonly Found[], { server }: NodeSession): Reply {
   const { value = "", messages } = found;
   for (let at = 0; messages !== undefined && at < messages.length; at += 2) {
-    const kind = messages[at] === SHARD_MARK ? "shard" : "channel";
+    const kind = messages[at] === SHARD_TAG ? "shard" : "channel";
     if (kind === "shard") at += 1;
     server.channels.publish(messages[at] ?? "", messages[at + 1] ?? "", kind);
   }

@@ -1,6 +1,6 @@
 /**
- * Sends the leader's RDB file as Redis does without a disk: between two copies of a random mark.
- * If the connection closes before the second one, redis-cli fails.
+ * Sends the leader's RDB file as Redis does without a disk: between two copies of a random
+ * delimiter. If the connection closes before the second one, redis-cli fails.
  */
 import { randomBytes } from "node:crypto";
 import { delay, poll } from "#base/clock.ts";
@@ -31,13 +31,15 @@ export class RdbTransfer {
     this.#sentAtMs = client.server.clock.nowMs();
   }
 
-  /** Sends the file, and resolves to the final mark. Rejects only if none of the file was sent. */
+  /**
+   * Sends the file, and resolves to the final delimiter. Rejects only if none of the file was sent.
+   */
   async run(scope: RdbScope): Promise<Reply> {
     const { server, controls, address: client } = this.#client;
-    const mark = randomBytes(20).toString("hex");
+    const delimiter = randomBytes(20).toString("hex");
     using _ = server.transfers.begin();
     try {
-      await this.#sendFile(scope, mark);
+      await this.#sendFile(scope, delimiter);
     } catch (error) {
       // As in Redis, a client that leaves or stops reading is no failure of the server.
       const { ended, admitted } = this.#client;
@@ -51,10 +53,10 @@ export class RdbTransfer {
     server.transfers.hasFailed = false;
     server.logger.info("redis.rdb_sent", { client, bytes: this.#sentBytes });
     this.#client.quits = true;
-    return mark;
+    return delimiter;
   }
 
-  async #sendFile(scope: RdbScope, mark: string): Promise<void> {
+  async #sendFile(scope: RdbScope, delimiter: string): Promise<void> {
     const { server } = this.#client;
     // A read of any key waits for the end of an election, or says why there is no leader.
     await server.service.readLinearizable("SYNC");
@@ -63,7 +65,7 @@ export class RdbTransfer {
       for (;;) {
         const [kind, piece] = await this.#untilAnswered(["read", id]);
         if (kind !== "piece") return;
-        if (this.#sentBytes === 0) await this.#send(`$EOF:${mark}\r\n`);
+        if (this.#sentBytes === 0) await this.#send(`$EOF:${delimiter}\r\n`);
         this.#sentBytes += piece.length;
         server.madeGarbage(PIECE_COPIES * piece.length);
         await this.#send(Buffer.from(piece, "latin1"));

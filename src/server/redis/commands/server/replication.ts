@@ -15,18 +15,18 @@ import { RdbTransfer } from "./rdb-transfer.ts";
 interface SyncOptions {
   /** Whether the client wants only the file, and no stream of commands after it. */
   isRdbOnly?: boolean;
-  /** Whether the client can find the end of the file by a mark, instead of by its size. */
-  readsMarks?: boolean;
+  /** Whether the client can find the end of the file by a delimiter, instead of by its size. */
+  readsDelimiter?: boolean;
   scope?: RdbScope;
 }
 
 const SYNC_OPTIONS = new WeakMap<Client, SyncOptions>();
 const CLUSTER_TOOLS = new WeakSet<Client>();
-const OF_CLUSTER_BACKUP: SyncOptions = { isRdbOnly: true, readsMarks: true };
+const OF_CLUSTER_BACKUP: SyncOptions = { isRdbOnly: true, readsDelimiter: true };
 
 /**
- * `redis-cli --cluster backup` sends a bare SYNC after CLUSTER NODES, and understands the marks.
- * Other senders of a bare SYNC expect a size, and would save an empty file.
+ * `redis-cli --cluster backup` sends a bare SYNC after CLUSTER NODES, and understands the
+ * delimiters. Other senders of a bare SYNC expect a size, and would save an empty file.
  */
 export function noteClusterTool(client: Client): void {
   CLUSTER_TOOLS.add(client);
@@ -79,7 +79,7 @@ function configure([, ...options]: Args, client: Client): Reply {
     const [name = "", value = ""] = options.slice(at, at + 2);
     switch (name.toLowerCase()) {
       case "capa":
-        requested.readsMarks ||= /^eof$/i.test(value);
+        requested.readsDelimiter ||= /^eof$/i.test(value);
         break;
       case "rdb-only":
         if (![0, 1].includes(toInteger(value)))
@@ -103,7 +103,7 @@ function configure([, ...options]: Args, client: Client): Reply {
 function checkSync(_: Args, client: Client): void {
   const { server, queue, subscriber, tracker } = client;
   const implied = CLUSTER_TOOLS.has(client) ? OF_CLUSTER_BACKUP : {};
-  const { isRdbOnly, readsMarks } = SYNC_OPTIONS.get(client) ?? implied;
+  const { isRdbOnly, readsDelimiter } = SYNC_OPTIONS.get(client) ?? implied;
   if (queue !== undefined) fail("Command not allowed inside a transaction");
   if (server.service.partitioned !== undefined) {
     if (isRdbOnly) server.transfers.hasFailed = true;
@@ -117,7 +117,8 @@ function checkSync(_: Args, client: Client): void {
         "with `redis-cli --rdb` of Redis 6.2 or later.",
     );
   }
-  if (!readsMarks) fail("The file's size is not known in advance; send REPLCONF capa eof first.");
+  if (!readsDelimiter)
+    fail("The file's size is not known in advance; send REPLCONF capa eof first.");
   if (subscriber !== undefined || tracker !== undefined || server.monitors.has(client)) {
     fail("Messages for this connection would damage the file; send SYNC on a new connection.");
   }

@@ -37,7 +37,7 @@ export async function openRecords(
         `last ${count(state.droppedBytes, "byte")} are left out.`,
     );
   }
-  if (state.isMarked) {
+  if (state.hasMarker) {
     printNote(
       "Warning: kvnode has accepted writes that these append-only files lack. To get those " +
         `writes too, export them from the running node with ${kvnode("export")}.`,

@@ -1,4 +1,4 @@
-/** The marks that order keys by their use. */
+/** The usage codes that order keys by their use. */
 import { expect, test } from "bun:test";
 import { countedBytes } from "#core/entries/counted-bytes.ts";
 import { Replica } from "#core/entries/replica.ts";
@@ -21,7 +21,7 @@ function leastUsed(replica: Replica): string[] {
   return Array.from(evictable.leastUsed(0, 256), (number) => evictable.keyOf(number));
 }
 
-test("a key keeps its mark when compaction gives it another number", () => {
+test("a key keeps its code when compaction gives it another number", () => {
   const { replica, keys } = replicaWith(5_000);
   const [hot, cold] = [keys.slice(-100, -50), keys.slice(-50)];
   for (const key of [...hot, ...keys.slice(0, -100), ...hot, ...hot]) replica.usage?.read(key);

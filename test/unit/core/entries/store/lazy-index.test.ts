@@ -47,7 +47,7 @@ test("a read finds every record in order, after additions, removals and renumber
   }
 });
 
-test("short-lived records cost no search, even after long-lived ones have taken all slots", () => {
+test("short-lived records cost no search, even after long-lived ones have taken all cells", () => {
   const { index, keys, counts } = createIndex();
   for (let number = 1; number <= 3_001; number++) keys.set(number, number);
   for (let number = 1; number <= 3_000; number++) index.add(number);

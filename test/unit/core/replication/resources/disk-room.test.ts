@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import { poll } from "#base/clock.ts";
 import { silentLogger } from "#base/logging/log.ts";
 import { costOf, type DiskUse, reserveFor } from "#core/contracts/interfaces/disk-space.ts";
-import { RecordedRefusal } from "#core/contracts/requests/retry-slot.ts";
+import { RecordedRefusal } from "#core/contracts/requests/retry-id.ts";
 import { Timing } from "#core/contracts/requests/timing.ts";
 import { DiskRoom } from "#core/replication/resources/disk-room.ts";
 import { createMemoryStorage } from "#core/storage/memory.ts";
@@ -74,7 +74,7 @@ test("a repeated write that is refused waits for room to record that", async () 
   disk.use = { ...disk.use, uncheckpointedBytes: RESERVE_BYTES / 2 };
   const { node } = group.leader;
   node.disk.room?.tick();
-  const attempt = { slot: "slot", serial: 1, doubtMs: 0 };
+  const attempt = { retryId: "node", serial: 1, doubtMs: 0 };
   const operations = [{ do: "put", key: "b", value: VALUE }] as const;
   const repeat = async () =>
     node.group.leader?.engine.execute({ conditions: [], operations, attempt });

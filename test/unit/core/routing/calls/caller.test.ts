@@ -2,7 +2,7 @@
 import { describe, expect, spyOn, test } from "bun:test";
 import { ReceivedBytes } from "#base/encoding/received-bytes.ts";
 import { KvError, refusal } from "#base/errors.ts";
-import { RecordedRefusal } from "#core/contracts/requests/retry-slot.ts";
+import { RecordedRefusal } from "#core/contracts/requests/retry-id.ts";
 import type { TransactionAnswer } from "#core/contracts/requests/transaction.ts";
 import type { Link } from "#core/links/network.ts";
 import { WINDOW_BYTES } from "#core/routing/calls/batch-stream.ts";

@@ -145,16 +145,16 @@ test("a wait in doubt still gets its element after it was made to expire", async
 
 test("a node needs only as many records as it has waits at one time", async () => {
   const world = new WaitWorld();
-  const slots = new Set<string | undefined>();
+  const retryIds = new Set<string | undefined>();
   for (let count = 1; count <= 20; count++) {
     const { answer } = world.routed.start(0, WAIT);
     const wait = await world.arrived();
     expect(wait.attempt?.serial).toBe(count);
-    slots.add(wait.attempt?.slot);
+    retryIds.add(wait.attempt?.retryId);
     world.held.get(wait)?.(DONE);
     await world.outcome(answer);
   }
-  expect(slots.size).toBe(1);
+  expect(retryIds.size).toBe(1);
 });
 
 test("a forwarded wait is blocked when its leader says so", async () => {

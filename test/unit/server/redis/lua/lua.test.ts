@@ -47,7 +47,7 @@ describe("the host", () => {
   test("receives a new string that has the address of a collected one", () => {
     const seen: string[] = [];
     const host = { ...OK_HOST, call: (args: string[]) => `:${seen.push(...args)}\r\n` };
-    // Freeing a single string would overwrite its mark, but adjacent ones are merged.
+    // Freeing a single string would overwrite its flag, but adjacent ones are merged.
     const source = `for i = 1000, 2999 do
       redis.call('key:' .. i) if i % 200 == 0 then collectgarbage() end end`;
     run(lua, source, { host });

@@ -1,13 +1,13 @@
 /**
- * The record of a retry slot: the outcome of the slot's latest request, which is a forwarded write
- * or a blocking pop. The record is written in the batch of the request, so any later leader has
- * both or neither, and can repeat the reply.
+ * A retry record: the outcome of the latest request with its retry ID, which is a forwarded
+ * write or a blocking pop. The record is written in the batch of the request, so any later leader
+ * has both or neither, and can repeat the reply.
  */
 
 import { refusal } from "#base/errors.ts";
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
 import type { Proposer } from "../../contracts/interfaces/proposer.ts";
-import type { SlotAttempt, SlotUse } from "../../contracts/requests/retry-slot.ts";
+import type { RetryIdAttempt, RetryIdUse } from "../../contracts/requests/retry-id.ts";
 import { valueStartAt } from "../../entries/formats/body.ts";
 import type { Write } from "../../entries/formats/entry.ts";
 import { INTERNAL_PREFIX } from "../../entries/keys/internal-keys.ts";
@@ -24,7 +24,7 @@ const ZERO = 0x30;
 /** The error for an attempt that the forwarding node has abandoned. No client ever sees it. */
 export const OUTDATED = refusal("recovering", "A later attempt has replaced this one; try again.");
 
-export interface SlotRecord {
+export interface RetryRecord {
   readonly serial: number;
   /**
    * The encoded reply. Empty if a blocking command timed out, if the reply is too large, or once
@@ -33,19 +33,19 @@ export interface SlotRecord {
   readonly reply: string;
 }
 
-export function slotKeyOf({ slot }: Pick<SlotUse, "slot">): string {
-  return PREFIX + slot;
+export function retryKeyOf({ retryId }: Pick<RetryIdUse, "retryId">): string {
+  return PREFIX + retryId;
 }
 
-export function isSlotKey(key: string): boolean {
+export function isRetryKey(key: string): boolean {
   return key.startsWith(PREFIX);
 }
 
-export function encodeSlot({ serial, reply }: SlotRecord): string {
+export function encodeRetryRecord({ serial, reply }: RetryRecord): string {
   return `${serial} ${reply}`;
 }
 
-export function decodeSlot(value: string): SlotRecord {
+export function decodeRetryRecord(value: string): RetryRecord {
   const space = value.indexOf(" ");
   return { serial: Number(value.slice(0, space)), reply: value.slice(space + 1) };
 }
@@ -68,24 +68,29 @@ export function storedSerial(replica: Replica, key: string): number | undefined 
  * record may have expired.
  */
 export function recordedReply(
-  attempt: SlotAttempt,
+  attempt: RetryIdAttempt,
   view: View,
   leader: Proposer,
 ): string | undefined {
   const { serial, doubtMs } = attempt;
-  const value = view.types.getMember(slotKeyOf(attempt))?.value;
-  const record = value === undefined ? undefined : decodeSlot(value);
+  const value = view.types.getMember(retryKeyOf(attempt))?.value;
+  const record = value === undefined ? undefined : decodeRetryRecord(value);
   if (record?.serial === serial) return record.reply;
   if (record && record.serial > serial && INJECTED_BUG !== "serial-outdated") throw OUTDATED;
-  // If the slot still has an older request's record, this request was never applied.
+  // If the retry ID still has an older request's record, this request was never applied.
   if (record !== undefined || doubtMs === undefined) return undefined;
-  if (requestClockMs(leader) - doubtMs > slotCutoffMs(leader.replica)) return undefined;
+  if (requestClockMs(leader) - doubtMs > retryCutoffMs(leader.replica)) return undefined;
   throw forgotten();
 }
 
 /** Adds the record to the request's writes. */
-export function putSlot(key: string, record: SlotRecord, view: View, leader: Proposer): void {
-  const value = encodeSlot(record);
+export function putRetryRecord(
+  key: string,
+  record: RetryRecord,
+  view: View,
+  leader: Proposer,
+): void {
+  const value = encodeRetryRecord(record);
   // Round to whole seconds, because a record with an unchanged expiry time is cheap to replace in
   // the expiry index.
   const seconds = Math.ceil(requestClockMs(leader) / 1_000);
@@ -99,10 +104,10 @@ export function putSlot(key: string, record: SlotRecord, view: View, leader: Pro
  * Returns the cutoff: records written up to this time may have been deleted. The cutoff only rises,
  * so it is safe to use even before it is committed.
  */
-function slotCutoffMs(replica: Replica): number {
+function retryCutoffMs(replica: Replica): number {
   return Number(replica.get(CUTOFF_KEY)?.value ?? Number.NEGATIVE_INFINITY);
 }
 
-export function raiseSlotCutoff(recordedMs: number, replica: Replica): Write {
-  return { key: CUTOFF_KEY, value: String(Math.max(slotCutoffMs(replica), recordedMs)) };
+export function raiseRetryCutoff(recordedMs: number, replica: Replica): Write {
+  return { key: CUTOFF_KEY, value: String(Math.max(retryCutoffMs(replica), recordedMs)) };
 }

@@ -13,29 +13,30 @@ import type { StorageError } from "../../contracts/interfaces/storage.ts";
 import { damageError, RECOVERY_ADVICE } from "./disk-error.ts";
 import { withAdvice } from "./refused-access.ts";
 
-const markIn = (directory: string) => join(directory, "kvnode.torn");
+const flagFileIn = (directory: string) => join(directory, "kvnode.torn");
 
-export function markTorn(directory: string): void {
-  writeFileSync(markIn(directory), "", { mode: PRIVATE_FILE });
+export function setTornFlag(directory: string): void {
+  writeFileSync(flagFileIn(directory), "", { mode: PRIVATE_FILE });
   syncDirectory(directory);
 }
 
-/** A mark that stays only makes a later start more careful. */
-export function removeTornMark(directory: string): void {
-  removeIfPossible(markIn(directory));
+/** A flag file that stays only makes a later start more careful. */
+export function removeTornFlag(directory: string): void {
+  removeIfPossible(flagFileIn(directory));
 }
 
 /**
- * Returns the error for files that do not match. If a damaged record was seen earlier (`markTorn`),
- * losing that record could explain the mismatch, so the error says `corrupt` instead of `mismatch`.
+ * Returns the error for files that do not match. If a damaged record was seen earlier
+ * (`setTornFlag`), losing that record could explain the mismatch, so the error says `corrupt`
+ * instead of `mismatch`.
  */
 export function mismatchUnlessTorn(
   directory: string,
   problem: string,
   advice = RECOVERY_ADVICE,
 ): StorageError {
-  const mark = markIn(directory);
-  return withAdvice(() => isPresent(mark), { directory, what: `${mark} can't be read` })
+  const flagFile = flagFileIn(directory);
+  return withAdvice(() => isPresent(flagFile), { directory, what: `${flagFile} can't be read` })
     ? damageError("corrupt", `${problem}, or a record of the latest writes is damaged`, { advice })
     : damageError("mismatch", problem, { advice });
 }

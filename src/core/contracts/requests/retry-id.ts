@@ -1,5 +1,5 @@
 /**
- * Retry slots: how a node identifies a request that it may send several times, to one leader or to
+ * Retry IDs: how a node identifies a request that it may send several times, to one leader or to
  * several, so that the request is applied only once.
  */
 import { KvError } from "#base/errors.ts";
@@ -13,17 +13,17 @@ export const RECORDED_BYTES_MAX = 1024 * 1024;
 /** The approximate size of a result besides its value. */
 const RESULT_BYTES = 24;
 
-export interface SlotUse {
+export interface RetryIdUse {
   /**
-   * The name under which the leader records the request's outcome. A node uses a slot for one
+   * The name under which the leader records the request's outcome. A node uses a retry ID for one
    * request at a time.
    */
-  readonly slot: string;
-  /** The number of the request, which grows with each request that uses the slot. */
+  readonly retryId: string;
+  /** The number of the request, which grows with each request that uses the retry ID. */
   readonly serial: number;
 }
 
-export interface SlotAttempt extends SlotUse {
+export interface RetryIdAttempt extends RetryIdUse {
   /**
    * Set if an earlier attempt may have been applied, to the longest time that can have passed since
    * that attempt.
@@ -42,7 +42,7 @@ export class RecordedRefusal extends KvError {
 }
 
 /** Confirms that a node will never ask for the outcome of this request again. */
-export interface Receipt extends SlotUse {
+export interface Receipt extends RetryIdUse {
   readonly partition: number;
 }
 

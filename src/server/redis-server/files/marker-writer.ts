@@ -31,7 +31,7 @@ export interface Place {
   readonly end: number;
 }
 
-export class Marking {
+export class MarkerWriter {
   readonly #reserve: string;
   /** `#complete` has the files with every write, and `#stale` those that still need the marker. */
   #complete: Place[] = [];
@@ -57,23 +57,24 @@ export class Marking {
   }
 
   /**
-   * Notes that the files now lack a write. `markStale` must succeed before that write is stored.
+   * Notes that the files now lack a write. `appendToStale` must succeed before that write is
+   * stored.
    */
   outdate(): void {
     if (this.#complete.length > 0) this.#stale = this.#stale.concat(this.#complete.splice(0));
   }
 
   /** Appends the marker to each file that lacks a write. Throws StorageError. */
-  markStale(): void {
+  appendToStale(): void {
     while (this.#stale.length > 0) {
       const place = this.#stale[0] as Place;
       const failure = { directory: dirname(place.path), what: `${place.path} can't be written` };
-      withAdvice(() => this.#mark(place), failure);
+      withAdvice(() => this.#append(place), failure);
       this.#stale.shift();
     }
   }
 
-  #mark({ draft, path, end }: Place): void {
+  #append({ draft, path, end }: Place): void {
     const fd = openIfPresent(draft) ?? openIfPresent(path);
     if (fd === undefined) return;
     try {
@@ -100,7 +101,7 @@ function openIfPresent(path: string | undefined): number | undefined {
 export async function placeIn({ tail }: Found): Promise<Place | undefined> {
   if (tail === undefined || tail.path.endsWith(".base.rdb")) return undefined;
   accessSync(tail.path, constants.W_OK);
-  if (tail.isMarked) return tail;
+  if (tail.hasMarker) return tail;
   await using file = await open(tail.path, "r");
   const { fd } = file;
   const slice = loadSlice(UNSTOPPABLE);

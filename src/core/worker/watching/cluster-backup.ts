@@ -1,5 +1,5 @@
 /**
- * Takes a consistent snapshot of the whole cluster, although each partition has its own history.
+ * Takes a consistent backup of the whole cluster, although each partition has its own history.
  *
  * First, a watch streams every partition from its primary while writes continue. Then all primaries
  * pause new writes and finish the pending ones, the watch sends the few remaining changes, and
@@ -19,7 +19,7 @@ const PAUSE_MS = { first: 20, most: 1_000 };
 export interface ClusterMomentOptions {
   readonly clock: Clock;
   readonly partitions: number;
-  /** Identifies this snapshot, uniquely across the cluster. */
+  /** Identifies this backup, uniquely across the cluster. */
   readonly id: string;
   /** A watch of every key, served by the primaries. */
   readonly watch: ClusterWatch;
@@ -28,7 +28,7 @@ export interface ClusterMomentOptions {
   readonly ask: (to: string, call: HoldCall) => Promise<Held | undefined>;
 }
 
-export class ClusterSnapshot implements Watch {
+export class ClusterBackup implements Watch {
   readonly #options: ClusterMomentOptions;
   #closed = false;
 

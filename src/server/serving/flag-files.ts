@@ -1,7 +1,7 @@
 /**
- * The empty marker files in which `kvnode redis-server` records the state of a data directory. For
- * example, one marker says that the RDB file contains every write. Any other kind of node that uses
- * the directory must remove the markers.
+ * The empty flag files in which `kvnode redis-server` records the state of a data directory. For
+ * example, one of them says that the RDB file contains every write. Any other kind of node that
+ * uses the directory must remove them.
  */
 
 import { rmSync } from "node:fs";
@@ -10,7 +10,7 @@ import { syncDirectory } from "#base/files/drive.ts";
 import { isPresent } from "#base/tolerate.ts";
 import { withAdvice } from "#core/storage/disk/refused-access.ts";
 
-export const MARKS = {
+export const FLAG_FILES = {
   loading: "kvnode.loading",
   nosave: "kvnode.nosave",
   rdb: "kvnode.in-rdb",
@@ -18,12 +18,12 @@ export const MARKS = {
 };
 
 /**
- * Removes the marker files. Call it before any write that would make them wrong. Throws
+ * Removes the flag files. Call it before any write that would make them wrong. Throws
  * StorageError.
  */
-export function removeMarks(directory: string, isSynced = true): void {
+export function removeFlagFiles(directory: string, isSynced = true): void {
   const remove = () => {
-    const paths = Object.values(MARKS).map((name) => join(directory, name));
+    const paths = Object.values(FLAG_FILES).map((name) => join(directory, name));
     const found = paths.filter(isPresent);
     for (const path of found) rmSync(path);
     if (found.length > 0 || !isSynced) syncDirectory(directory);

@@ -1,51 +1,52 @@
 /**
- * Gives an ID to each request that this node may send several times: a *slot* and a serial number.
- * The leader records the request's outcome under the slot, so that a retry is not applied twice.
- * Slots are reused, so a node has only as many records as it had such requests at a time. A
- * *receipt* tells the leader that this node has the reply, which the leader may then drop.
+ * Identifies each request that this node may send several times by a *retry ID* and a serial
+ * number. The leader records the request's outcome under the retry ID, so that a retry is not
+ * applied twice. Retry IDs are reused, so a node has only as many records as it had such requests
+ * at a time. A *receipt* tells the leader that this node has the reply, which the leader may then
+ * drop.
  */
 import type { ForwardPort } from "../contracts/interfaces/forward-port.ts";
-import type { SlotUse } from "../contracts/requests/retry-slot.ts";
+import type { RetryIdUse } from "../contracts/requests/retry-id.ts";
 import type { GroupLeader } from "../replication/leader/group-leader.ts";
 import type { Node } from "../replication/node/node.ts";
 
-export interface SlotRouter {
+export interface ReceiptRouter {
   readonly parts: { readonly node: Node; readonly forward: Pick<ForwardPort, "confirm"> };
   target(partition: number): GroupLeader | string | undefined;
 }
 
-export class RetrySlots {
-  readonly #router: SlotRouter;
+export class RetryIds {
+  readonly #router: ReceiptRouter;
   readonly #partition: number;
   readonly #prefix: string;
   readonly #free: string[] = [];
-  /** The last receipt of each slot. */
-  readonly #receipts = new Map<string, SlotUse>();
+  /** The last receipt of each retry ID. */
+  readonly #receipts = new Map<string, RetryIdUse>();
   #count = 0;
   #serial = 0;
 
   /**
-   * Blocking commands (waits) and writes have separate retry slots, because an abandoned wait may
-   * still record its outcome in its slot.
+   * Blocking commands (waits) and writes have separate retry IDs, because an abandoned wait may
+   * still record its outcome under its retry ID.
    */
-  constructor(router: SlotRouter, partition: number, of: "waits" | "writes") {
+  constructor(router: ReceiptRouter, partition: number, of: "waits" | "writes") {
     this.#router = router;
     this.#partition = partition;
     this.#prefix = router.parts.node.hello.instance + (of === "waits" ? "/" : ":");
   }
 
-  take(): SlotUse {
-    return { slot: this.#free.pop() ?? this.#prefix + this.#count++, serial: ++this.#serial };
+  take(): RetryIdUse {
+    return { retryId: this.#free.pop() ?? this.#prefix + this.#count++, serial: ++this.#serial };
   }
 
   /**
-   * Frees the slot of a request that will never be sent again. With `releases`, also tells the
+   * Frees the retry ID of a request that will never be sent again. With `releases`, also tells the
    * leader that it may drop the recorded reply.
    */
-  giveBack(use: SlotUse, releases: boolean): void {
-    this.#free.push(use.slot);
+  giveBack(use: RetryIdUse, releases: boolean): void {
+    this.#free.push(use.retryId);
     if (!releases) return;
-    this.#receipts.set(use.slot, use);
+    this.#receipts.set(use.retryId, use);
     this.#confirm(use);
   }
 
@@ -55,7 +56,7 @@ export class RetrySlots {
   }
 
   /** Sends a receipt. If it is lost, the reply merely stays stored until its record expires. */
-  #confirm(use: SlotUse): void {
+  #confirm(use: RetryIdUse): void {
     const partition = this.#partition;
     const { forward } = this.#router.parts;
     const target = this.#router.target(partition);
