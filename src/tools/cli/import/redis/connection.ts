@@ -1,6 +1,5 @@
 /** One connection to a Redis server. No error repeats its URL, which may hold a password. */
 import { isAscii } from "node:buffer";
-import { tracingChannel } from "node:diagnostics_channel";
 import { isIP } from "node:net";
 import type { Redis } from "ioredis";
 import { CommandError, EXIT } from "#base/process/exit-code.ts";
@@ -67,8 +66,6 @@ export class RedisConnection {
   static async open(target: RedisTarget): Promise<RedisConnection> {
     // With DEBUG set, ioredis logs every command, including AUTH.
     delete process.env.DEBUG;
-    // Bun lacks this property, so ioredis would waste time on tracing every command.
-    Object.getPrototypeOf(tracingChannel("kvnode")).hasSubscribers ??= false;
     // Loaded on demand, so that other commands start without it.
     const { Redis } = await import("ioredis");
     const { host, port, path, timeoutMs } = target;
