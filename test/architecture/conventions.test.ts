@@ -161,13 +161,6 @@ describe("project conventions", () => {
     expect(linesWhere(files, (line) => admits.test(line), false)).toEqual([]);
   });
 
-  test("only unit tests use the matchers that wait in a nested event loop", () => {
-    const files = filesIn("test").filter((file) => !file.startsWith("test/unit/"));
-    const waits = (line: string) => /\)\.(rejects|resolves)\b/.test(line);
-    // Other tests use test/support/checks/rejection.ts, which gives the reason.
-    expect(linesWhere(files, waits, false)).toEqual([]);
-  });
-
   test(`no line is longer than ${COLUMNS} columns`, () => {
     const files = ["src", "test", "bench", "scripts"].flatMap((folder) => filesIn(folder));
     expect(files.length).toBeGreaterThan(10);

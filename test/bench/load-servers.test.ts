@@ -7,7 +7,6 @@ import type { LoadSpec, ProtocolSpec } from "../../bench/load/load-spec.ts";
 import { NO_FAILURES } from "../../bench/load/protocol.ts";
 import { runLoad } from "../../bench/load/run-load.ts";
 import { keyOf, valueFor } from "../../bench/load/workload.ts";
-import { expectRejection } from "../support/checks/rejection.ts";
 import { call } from "../support/http/call.ts";
 import { type EtcdServer, startEtcd } from "../support/processes/etcd.ts";
 import { endProcesses } from "../support/processes/kvnode-process.ts";
@@ -153,6 +152,6 @@ describe("the driver's process", () => {
     expect(refused).toMatchObject({ served: 0, failures: { ...NO_FAILURES, connect: 8 } });
     expect(refused.writes.p50).toBeNaN();
     await driver.stop();
-    await expectRejection(driver.run(spec));
+    await expect(driver.run(spec)).rejects.toThrow();
   });
 });

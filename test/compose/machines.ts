@@ -6,7 +6,6 @@
 
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { join } from "node:path";
-import { expectRejection } from "../support/checks/rejection.ts";
 import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
 import { composeOrSkip, MINUTES, run } from "./docker.ts";
@@ -73,7 +72,7 @@ const directory = temporaryDirectories()();
 
 test("a machine does not start without credentials", async () => {
   const command = [...program, "-f", "deploy/compose/db1.yml", "config"];
-  await expectRejection(run("env", "REQUIREPASS=", ...command), "docs/operate/deploy.md");
+  await expect(run("env", "REQUIREPASS=", ...command)).rejects.toThrow("docs/operate/deploy.md");
 });
 
 test(

@@ -6,7 +6,6 @@ import { afterEach, beforeAll, expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Queue, Worker } from "bullmq";
-import { expectRejection } from "../support/checks/rejection.ts";
 import { freePort } from "../support/processes/free-port.ts";
 import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
 import { composeOrSkip, inspect, MINUTES, run, untilHealthy } from "./docker.ts";
@@ -301,7 +300,9 @@ test(
   "a volume that its user can't write to is explained",
   async () => {
     const flags = ["--rm", "--user", "1234", "--volume", `${directory()}:/data`];
-    await expectRejection(run("docker", "run", ...flags, KVNODE), /exited with 2: .*\/data/s);
+    await expect(run("docker", "run", ...flags, KVNODE)).rejects.toThrow(
+      /exited with 2: .*\/data/s,
+    );
   },
   MINUTES,
 );
@@ -381,8 +382,7 @@ test.each([
   "a service of another image is told to use $advice",
   async ({ volume, advice }) => {
     const flags = ["--rm", "--volume", volume, "--entrypoint", "timeout"];
-    await expectRejection(
-      run("docker", "run", ...flags, KVNODE, "30", "redis-server"),
+    await expect(run("docker", "run", ...flags, KVNODE, "30", "redis-server")).rejects.toThrow(
       new RegExp(`exited with 2: .*${advice}`),
     );
   },

@@ -1,6 +1,5 @@
 /** What the chart decides by reading the cluster, on a control plane that runs no containers. */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
-import { expectRejection } from "../support/checks/rejection.ts";
 import { has } from "../support/runner/needs.ts";
 import { FAST_ROOT, temporaryDirectories } from "../support/runner/temporary-directory.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
@@ -62,7 +61,7 @@ describe.if(HAS_KUBERNETES && has("helm"))("a release", () => {
     await uninstall();
     expect((await claims()).trim().split("\n")).toHaveLength(6);
 
-    await expectRejection(deploy(), "install with replicaCount=5");
+    await expect(deploy()).rejects.toThrow("install with replicaCount=5");
     await deploy("replicaCount=5,backup.enabled=true");
   });
 
@@ -71,9 +70,9 @@ describe.if(HAS_KUBERNETES && has("helm"))("a release", () => {
     await deploy("replicaCount=5");
     await untilClaimed("kvnode-4");
     const shrink = run("upgrade", "kvnode", CHART, "--set=replicaCount=3", "--timeout=1s");
-    await expectRejection(shrink, "pre-upgrade hooks failed");
+    await expect(shrink).rejects.toThrow("pre-upgrade hooks failed");
     await uninstall();
-    await expectRejection(deploy(), "install with replicaCount=5");
+    await expect(deploy()).rejects.toThrow("install with replicaCount=5");
   });
 
   test("returns smaller only without any of its volumes, and then needs no Job", async () => {
@@ -84,7 +83,7 @@ describe.if(HAS_KUBERNETES && has("helm"))("a release", () => {
     // No garbage collector runs here.
     await kubectl("delete", "statefulset,pod", "--all", "--force", "--wait=false");
     await kubectl("delete", "pvc", "data-kvnode-0");
-    await expectRejection(deploy("replicaCount=1"), "install with replicaCount=3");
+    await expect(deploy("replicaCount=1")).rejects.toThrow("install with replicaCount=3");
 
     await kubectl("delete", "pvc", "--all");
     // Helm 3 always applies in this way, which leaves the surplus keys of a kept ConfigMap.
@@ -102,24 +101,24 @@ describe.if(HAS_KUBERNETES && has("helm"))("a release", () => {
     for (const name of ["second", "third"]) {
       await create(name);
       await deploy(`auth.existingSecret=${name}`);
-      await expectRejection(plainUpgrade(), `set auth.existingSecret to ${name}.`);
+      await expect(plainUpgrade()).rejects.toThrow(`set auth.existingSecret to ${name}.`);
     }
-    await expectRejection(deploy("auth.existingSecret=second"), "has been replaced");
+    await expect(deploy("auth.existingSecret=second")).rejects.toThrow("has been replaced");
     await kubectl("delete", "secret", "second");
     await create("second");
     await deploy("auth.existingSecret=second");
 
     await uninstall();
     await kubectl("delete", "statefulset", "--all", "--wait=false");
-    await expectRejection(plainUpgrade(), "the Secret that replaced it");
+    await expect(plainUpgrade()).rejects.toThrow("the Secret that replaced it");
   });
 
   test("refuses other volumes, until the StatefulSet is deleted as the guide says", async () => {
     const { kubectl, deploy } = await inNamespace("volumes");
     await deploy("persistence.size=1024Mi");
     await deploy("persistence.size=1Gi");
-    await expectRejection(deploy("persistence.size=20Gi"), "size must stay 1Gi");
-    await expectRejection(deploy("persistence.storageClass=fast"), "restore a backup");
+    await expect(deploy("persistence.size=20Gi")).rejects.toThrow("size must stay 1Gi");
+    await expect(deploy("persistence.storageClass=fast")).rejects.toThrow("restore a backup");
     await kubectl("delete", "statefulset", "kvnode");
     await deploy("persistence.size=20Gi");
   });

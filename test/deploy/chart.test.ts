@@ -7,7 +7,6 @@ import { variablesOf } from "#server/config/flags.ts";
 import { CONTAINER_BYTES_MIN } from "#server/config/max-memory.ts";
 import { readSettings } from "#server/config/read-settings.ts";
 import { version } from "../../package.json";
-import { expectRejection } from "../support/checks/rejection.ts";
 import { commandLine } from "../support/in-process/command-line.ts";
 import { has, hasLinux } from "../support/runner/needs.ts";
 import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
@@ -114,7 +113,7 @@ describe.if(HAS_HELM)("the chart", () => {
       return `${Bun.spawnSync(argv, { env: { ...env, PATH } }).stdout}`;
     });
     expect(started).toEqual(["10 serve\n", "0 serve\n", " serve\n"]);
-    await expectRejection(render("leaderPriorities={101}"), "leaderPriorities");
+    await expect(render("leaderPriorities={101}")).rejects.toThrow("leaderPriorities");
   });
 
   test("lets a node without a password serve other pods, under its Services' names", async () => {

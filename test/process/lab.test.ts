@@ -1,7 +1,6 @@
 /** The faults page of `kvnode cluster` injects faults into real processes. */
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
-import { expectRejection } from "../support/checks/rejection.ts";
 import { isGone } from "../support/processes/kvnode-process.ts";
 import { type LabCluster, startLabCluster } from "../support/processes/lab-cluster.ts";
 import { hasLinux } from "../support/runner/needs.ts";
@@ -158,6 +157,6 @@ describe("the faults page", () => {
     ["/lab/link", { from: "leader", to: "follower1", delayMs: -1 }],
     ["/lab/write", { node: "nobody", key: "a", value: "b" }],
   ])("refuses an invalid request: %s %j", async (path, request) => {
-    await expectRejection(lab.post(path, request), '"outcome":"refused"');
+    await expect(lab.post(path, request)).rejects.toThrow('"outcome":"refused"');
   });
 });

@@ -4,7 +4,6 @@ import { readFileSync } from "node:fs";
 import { connect } from "#tools/client/connect.ts";
 import { dial, redisNodes } from "../redis/nodes.ts";
 import { bulk, OK, times } from "../redis/wire.ts";
-import { rejectionOf } from "../support/checks/rejection.ts";
 import { type GroupNode, runKvnode } from "../support/processes/kvnode-process.ts";
 import { byTier, FULL_SUITE } from "../support/runner/tier.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
@@ -62,7 +61,7 @@ test("a full node refuses growth in every API, and nothing else", async () => {
     expect((await nodes.ask(node, call, { body })).status).toBe(507);
   }
   const refusal = { code: "out_of_memory", outcome: "refused" };
-  expect(await rejectionOf(connect(node.url).put("a", 1))).toMatchObject(refusal);
+  await expect(connect(node.url).put("a", 1)).rejects.toMatchObject(refusal);
   for (const command of ["put a 1", "import -"]) {
     const args = [...command.split(" "), "--node", node.url];
     const { code, stderr } = await runKvnode(args, { stdin: JSON.stringify(body) });

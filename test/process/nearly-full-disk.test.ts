@@ -2,7 +2,6 @@
 import { afterEach, describe, expect, test } from "bun:test";
 import { Redis } from "ioredis";
 import type { StatusAnswer } from "#core/contracts/api/status.ts";
-import { expectRejection } from "../support/checks/rejection.ts";
 import { hasPrivateVolumes, PrivateVolume } from "../support/faults/private-volume.ts";
 import { freePorts } from "../support/processes/free-port.ts";
 import {
@@ -141,8 +140,8 @@ describe.if(hasPrivateVolumes())("on small volumes", () => {
     const stored = await fill([redis], 20 * KIB, 50);
     const [first = "", second = "", third = ""] = stored;
     const large = "y".repeat(20 * KIB);
-    await expectRejection(redis.multi().del("none").set("a", large).exec(), REFUSAL);
-    await expectRejection(redis.eval("redis.call('SET', 'a', ARGV[1])", 0, large), REFUSAL);
+    await expect(redis.multi().del("none").set("a", large).exec()).rejects.toThrow(REFUSAL);
+    await expect(redis.eval("redis.call('SET', 'a', ARGV[1])", 0, large)).rejects.toThrow(REFUSAL);
     const mixed = await redis.pipeline().set("a", large.repeat(5)).del(third).exec();
     expect(mixed?.map(([error, reply]) => error?.message ?? reply)).toEqual([
       expect.stringMatching(REFUSAL),

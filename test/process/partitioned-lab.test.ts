@@ -1,7 +1,6 @@
 /** The faults page of `kvnode cluster --partitioned`, with faults of workers and the controller. */
 import { afterAll, describe, expect, test } from "bun:test";
 import type { SeenNode } from "#server/contracts/lab-view.ts";
-import { expectRejection } from "../support/checks/rejection.ts";
 import { askLessons } from "../support/http/lessons.ts";
 import { startPartitionedLab } from "../support/processes/lab-cluster.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
@@ -61,7 +60,7 @@ describe("the faults page of a partitioned cluster", () => {
     const { primary, without } = await copies();
     const [leads, asked] = [primary[0]?.name ?? "", without[0]?.name ?? ""];
     await lab.post("/lab/link", { from: asked, to: leads, cut: true });
-    await expectRejection(write(asked, "lost on the way"), "error");
+    await expect(write(asked, "lost on the way")).rejects.toThrow("error");
     expect((await lab.see(KEY))[leads]?.held?.value).toBe("behind its back");
     await lab.post("/lab/heal");
     await write(asked, "passed on");

@@ -3,7 +3,6 @@
 import { describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { constants } from "node:os";
-import { expectRejection } from "../support/checks/rejection.ts";
 import { untilReady } from "../support/http/until-answer.ts";
 import { freePort, freePorts } from "../support/processes/free-port.ts";
 import { KVNODE_COMMAND, startGroup } from "../support/processes/kvnode-process.ts";
@@ -29,7 +28,7 @@ describe("closing the terminal (SIGHUP)", () => {
     await untilReady(`http://127.0.0.1:${port}`);
     cluster.kill("SIGHUP");
     await cluster.exited;
-    await expectRejection(fetch(`http://127.0.0.1:${port}/health`));
+    await expect(fetch(`http://127.0.0.1:${port}/health`)).rejects.toThrow();
   });
 
   test.each([

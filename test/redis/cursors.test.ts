@@ -3,7 +3,6 @@ import { beforeAll, describe, expect, test } from "bun:test";
 import * as fc from "fast-check";
 import { groupCursor, ShortCursors } from "#server/redis/session/cursor-numbers.ts";
 import { Cursors } from "#server/redis/session/cursors.ts";
-import { expectRejection } from "../support/checks/rejection.ts";
 import { start } from "../support/processes/beside-files.ts";
 import { type GroupNode, runKvnode } from "../support/processes/kvnode-process.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
@@ -121,7 +120,7 @@ describe("in a group", () => {
     await addAll(at(0), "MSET", names, withValue);
     const ask = (cursor: string, page: number) => way(at(page), `SCAN ${cursor} MATCH key*`);
     for (const keep of [KEPT_IN.int32, KEPT_IN.uint32]) {
-      await expectRejection(scanAll(ask, keep), CUT);
+      await expect(scanAll(ask, keep)).rejects.toThrow(CUT);
     }
     for (const keep of [KEPT_IN.double, KEPT_IN.int64]) {
       expect(await scanAll(ask, keep)).toEqual(names.toSorted());
@@ -218,7 +217,7 @@ describe("on nodes of their own", () => {
     const ask = (line: string) => (cursor: string, page: number) =>
       (page % 2 === 0 ? here : there).ask(`${line} ${cursor}`);
     expect(await scanAll(ask("SCAN"))).toEqual(names);
-    await expectRejection(scanAll(ask("SCAN"), KEPT_IN.int32), CUT);
+    await expect(scanAll(ask("SCAN"), KEPT_IN.int32)).rejects.toThrow(CUT);
     await addAll(here, "SADD set", namesOf(200));
     expectAllIn(await scanAll(ask("SSCAN set"), KEPT_IN.int32), namesOf(200));
   });

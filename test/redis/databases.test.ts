@@ -1,7 +1,6 @@
 /** Databases on real nodes: flushing, tokens, INFO, and the commands that copy keys. */
 import { beforeAll, expect, test } from "bun:test";
 import { join } from "node:path";
-import { expectRejection } from "../support/checks/rejection.ts";
 import type { Holder } from "../support/processes/credentials.ts";
 import { type GroupNode, runKvnode } from "../support/processes/kvnode-process.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
@@ -131,7 +130,7 @@ test("a backup restores every database into a cluster, where the commands take -
   expect(sizes).toEqual([":20", ":19", ":1", ":1", ":0"]);
   expect(await run(worker, "get k7", { KVNODE_DB: "4" })).toContain("four");
   expect(await run(worker, "export --db 6")).toBe('{"key":"i","value":2}\n');
-  await expectRejection(run(worker, "get k7 --db 16"), "from 0 to 15");
+  await expect(run(worker, "get k7 --db 16")).rejects.toThrow("from 0 to 15");
 });
 
 test("the listings of a MULTI cover only the keys of the token", async () => {

@@ -1,6 +1,5 @@
 /** `kvnode cluster` with TLS, client certificates, tokens and a secret in its environment. */
 import { expect, test } from "bun:test";
-import { expectRejection } from "../support/checks/rejection.ts";
 import { Credentials, type Holder } from "../support/processes/credentials.ts";
 import { freePorts } from "../support/processes/free-port.ts";
 import { startKvnode } from "../support/processes/kvnode-process.ts";
@@ -59,7 +58,7 @@ test("the first port of --auto-failover applies the same access rules as its nod
   const { url, status, said, until } = cluster;
   await until("Ctrl-C");
   expect(said()).not.toContain("http://");
-  await expectRejection(fetch(`${url}/health`, { tls: { ca } }));
+  await expect(fetch(`${url}/health`, { tls: { ca } })).rejects.toThrow();
   for (const path of ["/status", "/workers", "/map", "/via/worker2/status", "/dump"]) {
     const asked = ([undefined, "app", "read"] as const).map((as) => status(`GET ${path}`, as));
     expect([path, ...(await Promise.all(asked))]).toEqual([path, 401, 403, 200]);

@@ -4,7 +4,6 @@ import { join } from "node:path";
 import { EXIT } from "#base/process/exit-code.ts";
 import { connect } from "#tools/client/connect.ts";
 import type { Version } from "../../bench/guard/releases.ts";
-import { expectRejection } from "../support/checks/rejection.ts";
 import { call } from "../support/http/call.ts";
 import { freePort } from "../support/processes/free-port.ts";
 import {
@@ -40,7 +39,7 @@ describe.if(isAvailable)("a node that lacks a request", () => {
       expect(ended, line).toMatchObject({ code: EXIT.no, stdout: "" });
       expect(ended.stderr, line).toContain(`${node.url} runs a release before`);
     }
-    await expectRejection(connect(node.url).put("a", 2, { if: { exists: false } }));
+    await expect(connect(node.url).put("a", 2, { if: { exists: false } })).rejects.toThrow();
     expect((await call("GET", `${node.url}/kv/a`)).body.value).toBe(1);
     const status = await runKvnode(["status", "--node", node.url]);
     expect([status.code, status.stdout]).toEqual([0, expect.stringContaining("single")]);

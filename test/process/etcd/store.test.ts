@@ -7,7 +7,6 @@ import { levelRecord } from "#core/controller/records.ts";
 import { EtcdClient } from "#core/storage/etcd/client.ts";
 import { bytesOf, encode, type RangeResponse } from "#core/storage/etcd/requests.ts";
 import { EtcdStore } from "#core/storage/etcd/store.ts";
-import { expectRejection } from "../../support/checks/rejection.ts";
 import { Credentials } from "../../support/processes/credentials.ts";
 import {
   type EtcdServer,
@@ -103,7 +102,7 @@ describe.skipIf(!HAS_ETCD)("the store in etcd", () => {
     await former.commit([worker("w1")]);
     await lead(store);
     expect(await former.renew()).toBe(true);
-    await expectRejection(former.commit([worker("w2")]), "no longer holds the lead");
+    await expect(former.commit([worker("w2")])).rejects.toThrow("no longer holds the lead");
     expect(byName((await lead(store)).records)).toEqual({ "worker w1": 1 });
   });
 
@@ -119,7 +118,7 @@ describe.skipIf(!HAS_ETCD)("the store in etcd", () => {
       return callOnce.call(this, path, body);
     } as typeof callOnce);
     const interrupted = leadership.commit(manyPartitions("b")).finally(() => calls.mockRestore());
-    await expectRejection(interrupted, "no longer holds the lead");
+    await expect(interrupted).rejects.toThrow("no longer holds the lead");
     const { records } = await lead(store);
     // Some of its chunks were written, but the head does not name them.
     expect((await etcd.keys("/kvnode/large/log/")).length).toBeGreaterThan(leadership.version);
@@ -142,7 +141,7 @@ describe.skipIf(!HAS_ETCD)("the store in etcd", () => {
     await (await lead(store)).leadership.commit([worker("w1")]);
     const [chunk = ""] = await etcd.keys("/kvnode/damaged/log/");
     await etcd.put(chunk, `${JSON.stringify(worker("w2"))}\n`);
-    await expectRejection(lead(store), "/kvnode/damaged/ in etcd are damaged");
+    await expect(lead(store)).rejects.toThrow("/kvnode/damaged/ in etcd are damaged");
     await etcd.put("/kvnode/damaged/head", "hello");
     expect(await failureOf(store)).toContain("written by another program");
     await etcd.put("/kvnode/damaged/head", '{"format":3}');
@@ -159,7 +158,7 @@ describe.skipIf(!HAS_ETCD)("the store in etcd", () => {
     await leadership.commit([worker("w2")]);
     await own.replaceData(saved);
     await own.start();
-    await expectRejection(leadership.commit([worker("w3")]), "no longer holds the lead");
+    await expect(leadership.commit([worker("w3")])).rejects.toThrow("no longer holds the lead");
   });
 
   test("continues at another endpoint when a member is killed or frozen", async () => {

@@ -2,7 +2,6 @@
 import { describe, expect, test } from "bun:test";
 import { cpSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { expectRejection } from "../../support/checks/rejection.ts";
 import { FailingNames, nameOf } from "../../support/faults/failing-names.ts";
 import type { Server } from "../../support/processes/beside-files.ts";
 import { freePort, freePorts, HOST } from "../../support/processes/free-port.ts";
@@ -53,7 +52,7 @@ describe("an empty member beside Redis's files", () => {
     for (const members of [[0], ALL]) {
       const server = await machines.restart(0, members, PATIENT);
       for (const command of ["INCR invoice", "GET invoice"]) {
-        await expectRejection(server.ask(command), "once without KVNODE_MEMBERS");
+        await expect(server.ask(command)).rejects.toThrow("once without KVNODE_MEMBERS");
       }
       await server.untilPrinted("once without KVNODE_MEMBERS");
     }
@@ -112,7 +111,7 @@ test("a new node that was given the first one's address founds no group", async 
   });
   await twin.until(() => /set KVNODE_ADDRESS to.*takeover.waits/.test(twin.stdout()));
   await machines.stop(0);
-  await expectRejection(twin.ask("INCR invoice"), `ADDRESS to ${own}`);
+  await expect(twin.ask("INCR invoice")).rejects.toThrow(`ADDRESS to ${own}`);
 });
 
 test("a node that waits to be added tells Redis clients at once, and so does status", async () => {
@@ -121,7 +120,7 @@ test("a node that waits to be added tells Redis clients at once, and so does sta
   const waiting = await machines.restart(1, ALL, PATIENT);
   const advice = `kvnode member add ${machines.address(1)} --node ${machines.address(0)}`;
   for (const command of ["SET a 1", "GET a", "BLPOP a 0", "PUBLISH a b", "SUBSCRIBE a"]) {
-    await expectRejection(waiting.ask(command), advice);
+    await expect(waiting.ask(command)).rejects.toThrow(advice);
   }
   expect((await machines.command(1, "status")).stdout).toContain("waiting to be added");
   await waiting.until(async () => (await machines.status(0)).waiting?.length === 1);

@@ -2,8 +2,7 @@
  * Cuts the power under real file systems. ROUNDS sets the length of each test, and TEST_SEED its
  * plan. See docs/develop/tests.md for what a cut models.
  */
-import { describe, test } from "bun:test";
-import { expectRejection } from "../../support/checks/rejection.ts";
+import { describe, expect, test } from "bun:test";
 import { has } from "../../support/runner/needs.ts";
 import { SEED } from "../../support/runner/seed.ts";
 import { temporaryDirectories } from "../../support/runner/temporary-directory.ts";
@@ -46,8 +45,7 @@ describe("a power cut leaves a prefix with all promised transactions", () => {
 
 describe.if(hasModel && hasDrives("ext4"))("the control fails", () => {
   const expectLoss = (scenario: Omit<Scenario, "fileSystem">) =>
-    expectRejection(
-      run("control", { ...scenario, fileSystem: "ext4" }, 5),
+    expect(run("control", { ...scenario, fileSystem: "ext4" }, 5)).rejects.toThrow(
       /The promised transaction \d+ is lost/,
     );
 

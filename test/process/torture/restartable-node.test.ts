@@ -1,6 +1,5 @@
 /** A failed round must say which request went wrong. */
-import { test } from "bun:test";
-import { expectRejection } from "../../support/checks/rejection.ts";
+import { expect, test } from "bun:test";
 import { serveLocally } from "../../support/stand-ins/local-server.ts";
 import { RestartableNode } from "./restartable-node.ts";
 
@@ -9,5 +8,5 @@ test("a response that never ends is reported with its request and its node", asy
   using server = serveLocally(() => new Response(endless()));
   const env = { NODE_ID: "node1", ADDRESS: server.url.origin };
   const node = new RestartableNode({ env, ended() {} });
-  await expectRejection(node.ask("GET", "/kv", undefined, 50), "GET /kv on node1 failed: ");
+  await expect(node.ask("GET", "/kv", undefined, 50)).rejects.toThrow("GET /kv on node1 failed: ");
 });

@@ -1,6 +1,5 @@
 /** The `cluster-announce-*` directives. No test connects to the addresses that it announces. */
 import { expect, test } from "bun:test";
-import { expectRejection } from "../../support/checks/rejection.ts";
 import { refusalOf, start } from "../../support/processes/beside-files.ts";
 import { freePort, freePorts, HOST } from "../../support/processes/free-port.ts";
 import { hasReference, REFERENCES } from "../../support/processes/references.ts";
@@ -79,7 +78,7 @@ test("KVNODE_REDIS_ADDRESS wins, and the log says that the directives have no ef
   await using node = await start(directory(), PORT.split(" "), { env: own });
   expect(await node.ask("CLUSTER NODES")).toContain(" db.example:7005@0 ");
   expect(node.stdout() + node.stderr()).toContain("no effect: cluster-announce-port");
-  await expectRejection(node.ask("CONFIG SET cluster-announce-port 1"), "node starts");
+  await expect(node.ask("CONFIG SET cluster-announce-port 1")).rejects.toThrow("node starts");
 });
 
 test.each([

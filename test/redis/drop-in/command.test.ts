@@ -8,7 +8,6 @@ import { text } from "node:stream/consumers";
 import { attempt, succeeds as returns } from "#base/attempt.ts";
 import { ALIASES, HARMLESS, HONORED, UNSAFE } from "#server/redis-server/config/directives.ts";
 import { checkIgnored, WARNED } from "#server/redis-server/config/ignored.ts";
-import { expectRejection } from "../../support/checks/rejection.ts";
 import { freePort } from "../../support/processes/free-port.ts";
 import {
   isGone,
@@ -348,8 +347,7 @@ test.if(has("python3") && succeeds("python3", "-c", DENY_WRITE_EXECUTE, "true"))
     expect(node.stdout()).toContain("set MemoryDenyWriteExecute=false");
     expect(await ask(node.port, `AUTH ${PASSWORD}`, "PING")).toEqual([OK, PONG]);
     const env = { NOTIFY_SOCKET: join(directory(), "notify") };
-    await expectRejection(
-      start("--supervised systemd", { env }, program),
+    await expect(start("--supervised systemd", { env }, program)).rejects.toThrow(
       /exited with 2.*set MemoryDenyWriteExecute=false/s,
     );
   },

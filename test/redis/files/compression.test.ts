@@ -2,7 +2,6 @@
 import { describe, expect, test } from "bun:test";
 import { copyFileSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { expectRejection } from "../../support/checks/rejection.ts";
 import { dumpServer, runCommands } from "../../support/data/redis-dataset.ts";
 import { commandsFor, SHAPES, type Shape } from "../../support/data/shapes.ts";
 import { start as startProcess } from "../../support/processes/beside-files.ts";
@@ -48,7 +47,7 @@ test("the directive and CONFIG SET decide whether the next save is compressed", 
     expect((await savedBytes(node, directory)) < 1_000).toBe(value === "yes");
     await node.ask(`CONFIG SET rdbcompression ${value === "yes" ? "no" : "yes"}`);
   }
-  await expectRejection(node.ask("CONFIG SET rdbcompression maybe"), "'yes' or 'no'");
+  await expect(node.ask("CONFIG SET rdbcompression maybe")).rejects.toThrow("'yes' or 'no'");
 });
 
 describe.if(LONG_SUITE && useReleases([PREVIOUS]))("a compressed save", () => {

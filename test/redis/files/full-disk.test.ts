@@ -2,7 +2,6 @@
 import { describe, expect, test } from "bun:test";
 import { existsSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { expectRejection } from "../../support/checks/rejection.ts";
 import { hasPrivateVolumes, PrivateVolume } from "../../support/faults/private-volume.ts";
 import { launch, type Server, start } from "../../support/processes/beside-files.ts";
 import { freePort, HOST } from "../../support/processes/free-port.ts";
@@ -256,7 +255,7 @@ describe.if(LONG_SUITE && hasPrivateVolumes())("a start that runs out of room", 
     volume.fill();
     await using server = await startOn(volume, "--pidfile redis.pid --save ");
     expect(await server.ask("SET a 1")).toBe("OK");
-    await expectRejection(server.ask("SAVE"), "full");
+    await expect(server.ask("SAVE")).rejects.toThrow("full");
     expect(await server.ask("INCR a")).toBe(2);
     expect(server.stdout()).toContain("redis.pid can't be written: its disk is full.");
     expect(existsSync(join(volume.outsidePath, "redis.pid"))).toBe(false);

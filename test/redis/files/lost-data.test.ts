@@ -4,7 +4,6 @@ import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import * as drive from "#base/files/drive.ts";
 import { disk } from "#server/redis-server/files/disk.ts";
-import { expectRejection } from "../../support/checks/rejection.ts";
 import {
   choicesIn,
   foldersIn,
@@ -164,7 +163,7 @@ test("a stop whose save finds no room saves again once its removed files are clo
   using _ = spyOn(disk, "create").mockImplementation((path) =>
     path.includes("kvnode-rescued-") ? create(path) : Promise.reject(full),
   );
-  await expectRejection(node.stop(), "Redis's files lack writes");
+  await expect(node.stop()).rejects.toThrow("Redis's files lack writes");
   runShell(choicesIn(node.warned("storage.rescued").join()).load);
   _.mockRestore();
   expect(await node.keysAtNextStart()).toBe("abc");

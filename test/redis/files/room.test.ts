@@ -3,7 +3,6 @@ import { describe, expect, test } from "bun:test";
 import { randomBytes } from "node:crypto";
 import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { expectRejection } from "../../support/checks/rejection.ts";
 import { readRdbFile, toRdb } from "../../support/data/rdb-files.ts";
 import { runCommands } from "../../support/data/redis-dataset.ts";
 import { commandsFor, SHAPES, type Shape } from "../../support/data/shapes.ts";
@@ -79,7 +78,7 @@ describe.if(hasPrivateVolumes())("on a small volume", () => {
     const before = redisFilesIn(volume.outsidePath);
     // The save alone would fit.
     volume.fill(6 * MIB);
-    await expectRejection(node.ask("SAVE"), /takes 5MiB .* disk is full .* at least \dMiB/);
+    await expect(node.ask("SAVE")).rejects.toThrow(/takes 5MiB .* disk is full .* at least \dMiB/);
     expect(Bun.deepEquals(redisFilesIn(volume.outsidePath), before)).toBeTrue();
     expect(await node.ask("SET a 1")).toBe("OK");
     await node.ask(`DEL ${Array.from({ length: 56 }, (_, at) => `page:${at}`).join(" ")}`);
@@ -97,7 +96,7 @@ describe.if(hasPrivateVolumes())("on a small volume", () => {
     writeFileSync(dumpOn(volume), replaced);
     // The copy alone would fit.
     volume.fill(4.5 * MIB);
-    await expectRejection(node.ask("SAVE"), /dump\.rdb.* free at least \dMiB/);
+    await expect(node.ask("SAVE")).rejects.toThrow(/dump\.rdb.* free at least \dMiB/);
     expect(readFileSync(dumpOn(volume)).equals(replaced)).toBeTrue();
     volume.empty();
     expect(await node.ask("SAVE")).toBe("OK");

@@ -11,7 +11,6 @@ import {
   writeFileSync,
 } from "node:fs";
 import { join } from "node:path";
-import { expectRejection } from "../../support/checks/rejection.ts";
 import { readRdbFile } from "../../support/data/rdb-files.ts";
 import { runCommands } from "../../support/data/redis-dataset.ts";
 import { canMount, mountSmallDisk, type SmallDisk } from "../../support/faults/small-disk.ts";
@@ -45,10 +44,12 @@ test("SHUTDOWN NOSAVE writes only the append-only files, which Redis would have 
   await using node = await start(directory, ["--appendonly", "yes"]);
   await node.ask("SET a 1");
   for (const wrong of ["SHUTDOWN SAVE NOSAVE", "SHUTDOWN LATER", "BGSAVE NOW"]) {
-    await expectRejection(node.ask(wrong), "syntax error");
+    await expect(node.ask(wrong)).rejects.toThrow("syntax error");
   }
-  await expectRejection(runCommands(node.port, [["MULTI"], ["SAVE"]]), "transaction");
-  await expectRejection(runCommands(node.port, [["EVAL", "redis.call('SAVE')", 0]]), "script");
+  await expect(runCommands(node.port, [["MULTI"], ["SAVE"]])).rejects.toThrow("transaction");
+  await expect(runCommands(node.port, [["EVAL", "redis.call('SAVE')", 0]])).rejects.toThrow(
+    "script",
+  );
   expect((await node.shutDown("NOSAVE")).code).toBe(0);
   expect(existsSync(join(directory, "dump.rdb"))).toBeFalse();
   expect(keysIn(directory, "appendonlydir", "appendonly.aof.2.base.rdb")).toBe(1);
@@ -59,7 +60,7 @@ test("only an administrator may save or stop the node", async () => {
   await using node = await start(newDirectory(), user);
   expect(await node.ask("SET a 1")).toBe("OK");
   for (const command of ["SAVE", "BGSAVE", "BGREWRITEAOF", "LASTSAVE", "SHUTDOWN"]) {
-    await expectRejection(node.ask(command), "NOPERM");
+    await expect(node.ask(command)).rejects.toThrow("NOPERM");
   }
 });
 
@@ -96,7 +97,7 @@ test("a failed save leaves SHUTDOWN undone, and fails the exit code of a stop", 
   await using node = await start(directory);
   await node.ask("SET a 1");
   mkdirSync(join(directory, "dump.rdb"));
-  await expectRejection(node.ask("SHUTDOWN"), "Errors trying to SHUTDOWN");
+  await expect(node.ask("SHUTDOWN")).rejects.toThrow("Errors trying to SHUTDOWN");
   expect(await node.ask("GET a")).toBe("1");
   const { code, stderr } = await node.stop();
   expect([code, stderr]).toEqual([1, expect.stringContaining("Redis's files lack writes")]);
@@ -114,7 +115,7 @@ test.if(canMount())(
       const { bavail, bsize } = statfsSync(disk.path);
       const filler = join(disk.path, "kvnode-filler");
       writeFileSync(filler, Buffer.alloc(bavail * bsize - 1_000_000));
-      await expectRejection(node.ask("SAVE"), "the disk is full");
+      await expect(node.ask("SAVE")).rejects.toThrow("the disk is full");
       expect(await node.info("rdb_last_bgsave_status")).toBe("err");
       expect(redisFilesIn(disk.path)).toEqual(before);
       rmSync(filler);

@@ -12,7 +12,6 @@ import { findAppendOnly } from "#server/redis-aof/find.ts";
 import { Snapshot } from "#server/redis-files/snapshot.ts";
 import { disk } from "#server/redis-server/files/disk.ts";
 import { LoadBatch } from "#server/redis-server/files/load-batch.ts";
-import { expectRejection } from "../../support/checks/rejection.ts";
 import { readRdbFile } from "../../support/data/rdb-files.ts";
 import { dumpServer, runCommands } from "../../support/data/redis-dataset.ts";
 import {
@@ -124,7 +123,9 @@ test("a stop during the load leaves Redis's files as they were", async () => {
   const originals = redisFilesIn(directory);
   const { write } = LoadBatch.prototype;
   spyOn(LoadBatch.prototype, "write").mockImplementation(async function (this: LoadBatch, service) {
-    await expectRejection(Bun.connect({ hostname: HOST, port: node.port, socket: { data() {} } }));
+    await expect(
+      Bun.connect({ hostname: HOST, port: node.port, socket: { data() {} } }),
+    ).rejects.toThrow();
     void node.stop();
     return write.call(this, service);
   });
@@ -144,7 +145,7 @@ test("a stop before a crashed node has started says that the files lack writes",
   await node.stop();
   const again = launch(crash);
   void again.stop().catch(() => {});
-  await expectRejection(again.ready, "start and stop it again");
+  await expect(again.ready).rejects.toThrow("start and stop it again");
 });
 
 /** Makes a background save call `pause` after each of its records. */
@@ -179,8 +180,8 @@ test("a stop during BGSAVE cancels it, and saves the later writes too", async ()
   });
   await node.ask("BGSAVE");
   await paused.promise;
-  await expectRejection(node.ask("BGSAVE"), "already in progress");
-  await expectRejection(node.ask("SAVE"), "already in progress");
+  await expect(node.ask("BGSAVE")).rejects.toThrow("already in progress");
+  await expect(node.ask("SAVE")).rejects.toThrow("already in progress");
   expect(await node.ask("BGREWRITEAOF")).toContain("scheduled");
   await node.ask("SET c 3");
   await node.stop();
@@ -301,7 +302,7 @@ test.each([
 test("a full node names the limit as its configuration does", async () => {
   await using node = await startProcess(newDirectory(), ["--maxmemory", "4mb"]);
   const filled = writePages(node.port, "page", 600);
-  await expectRejection(filled, /OOM .* its maxmemory of 4MiB; .* raise maxmemory\.$/);
+  await expect(filled).rejects.toThrow(/OOM .* its maxmemory of 4MiB; .* raise maxmemory\.$/);
 });
 
 test("the default save rules apply to append-only files without any save rule", async () => {

@@ -3,7 +3,6 @@ import { describe, expect, test } from "bun:test";
 import { appendFileSync, copyFileSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { HeapSample } from "../../rehearsal/heap-probe.ts";
-import { expectRejection } from "../../support/checks/rejection.ts";
 import { unorderedIn } from "../../support/data/member-order.ts";
 import { toRdb } from "../../support/data/rdb-files.ts";
 import { dumpServer, fillServer } from "../../support/data/redis-dataset.ts";
@@ -215,7 +214,7 @@ test("a member neither loads nor writes the files", async () => {
   const before = redisFilesIn(directory);
   await using node = await start(directory, [], { env });
   expect([await node.ask("SET a 1"), await node.ask("DBSIZE")]).toEqual(["OK", 1]);
-  await expectRejection(node.ask("SAVE"), "unknown command");
+  await expect(node.ask("SAVE")).rejects.toThrow("unknown command");
   expect((await node.stop()).stdout).toContain("kvnode import");
   expect(redisFilesIn(directory)).toEqual(before);
   expect(await refusalOf(directory)).toContain("another program");
@@ -275,7 +274,7 @@ describe("a single node that hands its data over to another", () => {
     const directory = newDirectory();
     await using stack = new AsyncDisposableStack();
     const { first, own, other, env } = await handOver(directory, stack);
-    await expectRejection(first.ask("SAVE"), "A member writes no files");
+    await expect(first.ask("SAVE")).rejects.toThrow("A member writes no files");
     expect((await first.stop()).code).toBe(0);
     expect(redisFilesIn(directory)).toEqual({});
     // A node that has learned of its removal from a reply has not stored the removal.
@@ -297,7 +296,7 @@ describe("a single node that hands its data over to another", () => {
     await first.until(async () => (await call("GET", `http://${own}/status`)).body.rebuilding);
     await member("remove", own, "--node", other);
     await first.until(() => first.stdout().includes("is not a member of the group"));
-    await expectRejection(first.ask("SAVE"), "A member writes no files");
+    await expect(first.ask("SAVE")).rejects.toThrow("A member writes no files");
   });
 
   test("counts the other node's writes as unsaved once it is alone again", async () => {

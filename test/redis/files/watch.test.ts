@@ -6,7 +6,6 @@ import { basename, join } from "node:path";
 import { systemClock } from "#base/scheduling/system-clock.ts";
 import { disk } from "#server/redis-server/files/disk.ts";
 import { FileWatch, LOOK_EVERY_MS } from "#server/redis-server/files/watch.ts";
-import { expectRejection } from "../../support/checks/rejection.ts";
 import { readRdbFile } from "../../support/data/rdb-files.ts";
 import {
   choicesIn,
@@ -223,7 +222,7 @@ describe("a removed file", () => {
     await node.stop();
     expect(copiesIn(node.directory).map(keysIn)).toEqual(["x"]);
     expect(await keysAtStart(covered)).toBe("x");
-    await expectRejection(keysAtStart(unsaved), "written by another program");
+    await expect(keysAtStart(unsaved)).rejects.toThrow("written by another program");
   });
 
   test("does not let old append-only files replace the data", async () => {
@@ -235,7 +234,7 @@ describe("a removed file", () => {
     await look();
     const killed = copyOf(directory);
     await node.stop();
-    await expectRejection(keysAtStart(killed, APPEND_ONLY), "written by another program");
+    await expect(keysAtStart(killed, APPEND_ONLY)).rejects.toThrow("written by another program");
   });
 
   test.each(firstOf<[string, string[]]>(["appendonlydir", APPEND_ONLY], ["dump.rdb", []]))(
@@ -331,9 +330,9 @@ describe("a replaced file", () => {
     await node.operate(`head -c 12 ${backup} > dump.rdb`);
     const finish = () => node.operate(`tail -c +13 ${backup} >> dump.rdb`);
     before("rename", "temp-kvnode-originals", finish);
-    await expectRejection(node.ask("SAVE"), "Another program is writing");
+    await expect(node.ask("SAVE")).rejects.toThrow("Another program is writing");
     const copy = spyOn(disk, "copy").mockRejectedValue(FULL);
-    await expectRejection(node.ask("SAVE"), "the disk is full");
+    await expect(node.ask("SAVE")).rejects.toThrow("the disk is full");
     expect([keysIn(node.directory), copiesIn(node.directory)]).toEqual(["x", []]);
     copy.mockRestore();
     await node.ask("SAVE");
@@ -421,7 +420,7 @@ test.if(LONG_SUITE)(
   "a node watches the file of its start, which CONFIG SET can't change",
   async () => {
     await using node = await saved(["--dbfilename", "own.rdb"], "SET b 1");
-    await expectRejection(node.ask("CONFIG SET dbfilename dump.rdb"), "CONFIG SET failed");
+    await expect(node.ask("CONFIG SET dbfilename dump.rdb")).rejects.toThrow("CONFIG SET failed");
     await node.operate(`cp ${backupOf("x")} dump.rdb`);
     expect(node.warned("redis.files_replaced")).toEqual([]);
     await node.operate("rm own.rdb");

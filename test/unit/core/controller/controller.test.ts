@@ -327,7 +327,7 @@ describe("a directory restored from an old copy", () => {
     for (const worker of world.workers) {
       expect(await world.sendHeartbeat(worker)).toMatchObject(behind);
     }
-    expect(world.controller.drain("w1", true)).rejects.toMatchObject(behind);
+    await expect(world.controller.drain("w1", true)).rejects.toMatchObject(behind);
     expect(world.controller.problem).toContain("newest directory");
   });
 });

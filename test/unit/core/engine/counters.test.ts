@@ -30,6 +30,6 @@ test("an add over HTTP is refused beyond 2^53, and changes nothing", async () =>
   const leader = new ManualLeader();
   const value = String(Number.MAX_SAFE_INTEGER);
   await leader.finish(leader.http({ do: "put", key: "n", value }));
-  expect(leader.http({ do: "add", key: "n", by: 1 })).rejects.toThrow("would exceed 2^53");
+  await expect(leader.http({ do: "add", key: "n", by: 1 })).rejects.toThrow("would exceed 2^53");
   expect(leader.replica.get("n")?.value).toBe(value);
 });

@@ -66,7 +66,9 @@ test("a precondition is checked only against committed writes", async () => {
   void leader.redis(increment());
   const conditions = [{ key: "n", version: "2.1" }];
   const swapped = leader.http({ do: "put", key: "n", value: "0" }, { conditions });
-  expect(leader.finish(swapped)).rejects.toMatchObject({ details: { version: "2.2", value: 2 } });
+  await expect(leader.finish(swapped)).rejects.toMatchObject({
+    details: { version: "2.2", value: 2 },
+  });
 });
 
 test("a request that read its batch's writes is answered only when they commit", async () => {
@@ -90,7 +92,7 @@ test("a request that aborts leaves nothing in the batch that it shares", async (
   void leader.redis(increment());
   const aborted = leader.redis(increment(), { do: "renew", key: "absent", ttlMs: 5 });
   const last = leader.redis(increment());
-  expect(leader.finish(aborted)).rejects.toMatchObject({ code: "not_found" });
+  await expect(leader.finish(aborted)).rejects.toMatchObject({ code: "not_found" });
   expect(valueIn(await last)).toBe("3");
 });
 
@@ -172,5 +174,5 @@ test("the limit on a request's values counts bytes, not characters", async () =>
   const leader = new ManualLeader();
   await leader.finish(leader.http({ do: "put", key: "a", value: `"${"語".repeat(1_000)}"` }));
   const read = leader.http({ do: "get", key: "a" }, { bytesMax: 2_000 });
-  expect(read).rejects.toMatchObject({ code: "too_large" });
+  await expect(read).rejects.toMatchObject({ code: "too_large" });
 });

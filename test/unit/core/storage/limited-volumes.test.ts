@@ -3,7 +3,6 @@ import { describe, expect, spyOn, test } from "bun:test";
 import * as fs from "node:fs";
 import { join } from "node:path";
 import { disk } from "#server/redis-server/files/disk.ts";
-import { rejectionOf } from "../../../support/checks/rejection.ts";
 import { has, hasLinux } from "../../../support/runner/needs.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../../support/runner/temporary-directory.ts";
 import { keptIn, openModeled, refusalOf } from "./node-files.ts";
@@ -37,7 +36,7 @@ describe.if(hasLinux("/proc and LD_PRELOAD"))("a volume", () => {
   test("must sync the files of a save, but need not sync its directory", async () => {
     // This file system syncs nothing.
     await disk.sync("/proc");
-    expect(await rejectionOf(disk.sync("/proc/version"))).toMatchObject({ code: "EINVAL" });
+    await expect(disk.sync("/proc/version")).rejects.toMatchObject({ code: "EINVAL" });
   });
 
   test.if(has("gcc")).each(["ENOLCK", "ENOSYS"])("lacks locks if they give %s", async (code) => {
