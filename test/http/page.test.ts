@@ -10,7 +10,7 @@ const url = group.leader.url;
 afterAll(() => group.stop());
 
 describe("the response at /", () => {
-  test.each([["*/*"], ["text/plain"], ["application/json"], ["text/html;q=0, */*"], [""]])(
+  test.each(["*/*", "text/plain", "application/json", "text/html;q=0, */*", "", ',;/="'])(
     "is plain text for Accept: %p",
     async (accept) => {
       const { headers, text } = await call("GET", `${url}/`, undefined, { accept });
@@ -21,7 +21,7 @@ describe("the response at /", () => {
     },
   );
 
-  test.each([[BROWSER], ["TEXT/HTML"], ["text/plain, text/html;q=0.5"]])(
+  test.each([BROWSER, "TEXT/HTML", "text/plain, text/html;q=0.5", 'text/html;note="a;q=0;b"'])(
     "is HTML for Accept: %p",
     async (accept) => {
       for (const node of group.nodes) {

@@ -9,7 +9,7 @@ import { notProved } from "../../security/peer-sessions.ts";
 import { beyondPrefix, checkRole } from "../../security/scope.ts";
 import type { Token } from "../../security/tokens.ts";
 import type { Connections } from "../connections.ts";
-import { accepts } from "../request/accept.ts";
+import { asksForHtml } from "../request/accept.ts";
 import { type Fetch, pathOf } from "../request/path.ts";
 import { errorAnswer, NO_STORE } from "../response/answers.ts";
 import { auditFields } from "./audit.ts";
@@ -80,7 +80,7 @@ export function guard(options: GuardOptions, handle: Fetch): Fetch {
     if (error.code === "unauthenticated" && hasTried)
       await authFailures.refuse(from, error.message);
     const answer = errorAnswer(error);
-    const opensConsole = pathOf(request.url) === "/" && accepts(headers.get("accept"), "text/html");
+    const opensConsole = pathOf(request.url) === "/" && asksForHtml(request);
     if (error.code !== "unauthenticated" || !opensConsole) return answer;
     answer.headers.set("content-type", "text/plain; charset=utf-8");
     return new Response(SIGN_IN, answer);

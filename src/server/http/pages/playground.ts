@@ -3,7 +3,7 @@
  * URL.
  */
 import type { RouteDoc } from "../openapi/openapi.ts";
-import { accepts } from "../request/accept.ts";
+import { acceptsGzip } from "../request/accept.ts";
 import { namesTag } from "../request/preconditions.ts";
 import { rawRoute } from "../route.ts";
 import { gzippedPlayground } from "./playground-file.ts";
@@ -42,7 +42,7 @@ export async function playgroundPage(request: Request): Promise<Response> {
     throw error;
   });
   const { bodies, policy, hash } = await loaded;
-  const encoding = accepts(request.headers.get("accept-encoding"), "gzip") ? "gzip" : "identity";
+  const encoding = acceptsGzip(request) ? "gzip" : "identity";
   const etag = `"${hash}-${encoding}"`;
   const own = { "content-security-policy": policy, vary: "accept-encoding", etag };
   const headers = new Headers({ ...PAGE_HEADERS, ...own });

@@ -4,14 +4,14 @@ import type { ControllerService } from "#core/contracts/interfaces/controller-se
 import type { KvService } from "#core/contracts/interfaces/service.ts";
 import { tokenOf } from "../access/caller.ts";
 import type { RouteDoc } from "../openapi/openapi.ts";
-import { accepts } from "../request/accept.ts";
+import { asksForHtml } from "../request/accept.ts";
 import { NO_STORE } from "../response/answers.ts";
 import { rawRoute } from "../route.ts";
 import { consolePage } from "./ui.ts";
 
 export function root(lines: () => readonly string[]) {
   return rawRoute("GET /", DOC, (request) => {
-    if (accepts(request.headers.get("accept"), "text/html")) return consolePage();
+    if (asksForHtml(request)) return consolePage();
     const body = tokenOf(request)?.prefix ? WITHOUT_STATS : lines().join("\n");
     return new Response(`${body}\n`, { headers: TEXT_HEADERS });
   });

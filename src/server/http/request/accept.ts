@@ -1,9 +1,14 @@
 /** Reads `Accept` and `Accept-Encoding`. */
 
-/** Whether the header lists `wanted` with a nonzero weight (RFC 9110). Wildcards do not count. */
-export function accepts(header: string | null, wanted: string): boolean {
-  return (header ?? "").split(",").some((range) => {
-    const [type = "", ...parameters] = range.split(";").map((each) => each.trim().toLowerCase());
-    return type === wanted && !parameters.some((each) => /^q=0(\.0*)?$/.test(each));
-  });
+import Negotiator from "negotiator";
+
+/** Whether the client lists HTML, as browsers do. A wildcard, which curl sends, does not count. */
+export function asksForHtml({ headers }: Request): boolean {
+  const listed = new Negotiator({ headers: { accept: headers.get("accept") ?? "" } }).mediaTypes();
+  return listed.some((type) => type.toLowerCase() === "text/html");
+}
+
+export function acceptsGzip(request: Request): boolean {
+  const headers = { "accept-encoding": request.headers.get("accept-encoding") ?? "" };
+  return new Negotiator({ headers }).encoding(["gzip"]) === "gzip";
 }
