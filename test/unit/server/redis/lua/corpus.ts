@@ -105,7 +105,7 @@ return setfenv
 return newproxy
 return loadstring('return 1 + 1')()
 return {select(2, loadstring(string.dump(function() end), 'dumped'))}
-loadstring('¶error("inner")', 'name')()
+loadstring('\nerror("inner")', 'name')()
 loadstring([[¶error("inner")]], '=name')()
 ¶redis.call('INCR', 'text')
 local function f()¶return redis.call('GET', 'hash')¶end¶f()
