@@ -63,7 +63,7 @@ async function decompress(compression: Compression, { name, bytes }: Content): P
       else controller.enqueue(value);
     },
   });
-  // Unlike node:zlib, this reports a truncated zstd frame, and data after the end of the stream.
+  // Unlike node:zlib, this reports data after the end of the stream.
   const stream = compressed.pipeThrough(new DecompressionStream(compression));
   return { name: name.replace(COMPRESSED_NAME, ""), bytes: await ByteFile.from(stream) };
 }
