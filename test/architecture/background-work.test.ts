@@ -69,7 +69,6 @@ const TIMERS = {
   "core/replication/membership/probe.ts": 1,
   "core/replication/node/applicants.ts": 2,
   "core/replication/node/membership-check.ts": 3,
-  "core/replication/node/inbound-links.ts": 1,
   "core/replication/node/quorum-setting.ts": 2,
   "core/storage/etcd/client.ts": 1,
   "core/watching/change-stream.ts": 1,

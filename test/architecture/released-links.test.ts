@@ -8,6 +8,7 @@ import { read } from "./sources.ts";
 /** The pages that the previous release names, with their sections. */
 const TARGETS: Readonly<Record<string, readonly string[]>> = {
   "docs/operate/backup.md": [],
+  "docs/operate/deploy.md": [],
   "docs/operate/kubernetes.md": [],
   "docs/operate/kubernetes-manifests.md": ["Add the secret to a running installation"],
   "docs/operate/kubernetes-platforms.md": ["Label the claims"],

@@ -49,7 +49,7 @@ describe("in a group", () => {
   beforeAll(async () => {
     pair = Object.values(await nodes.pair(credentials.access));
     const status = () => nodes.ask(pair[0] as GroupNode, "GET /status", { as: "read" });
-    await waitUntil(async () => (await status()).body.upgraded, { what: "feature level 8" });
+    await waitUntil(async () => (await status()).body.upgraded, { what: "the highest level" });
   });
 
   /** A connection to each node. The function returns them in turn. */

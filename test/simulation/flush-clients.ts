@@ -97,8 +97,7 @@ export class FlushClients<M extends NodeMachine> {
       if (message.ack.synced && !countsRightly(replica, DATABASE)) {
         world.broken("flush", `${process.name} miscounts the keys of a flushed database`);
       }
-      // Beside an earlier release, a mark ends as soon as its sweep is committed.
-      const answered = world.parameters.oldSlots.length === 0 ? this.#answered : undefined;
+      const answered = this.#answered;
       if (answered !== undefined && showsOldKey(replica, DATABASE, answered)) {
         world.broken("flush", `${process.name} shows a key again that a flush has hidden`);
       }

@@ -17,8 +17,8 @@ export function movedRecord(value: Moved): RecordChange {
 
 /**
  * Returns the record that stores the feature level. `since` is the file version that the record
- * needs: 9 for level 7, and 10 for level 8. A controller whose release lacks the level thus refuses
- * the file.
+ * needs: 10 for level 8, and 11 for level 9. A controller whose release lacks the level thus
+ * refuses the file.
  */
 export function levelRecord(featureLevel: number): RecordChange {
   return { kind: "upgrade", id: "marker", value: featureLevel, since: featureLevel + 2 };

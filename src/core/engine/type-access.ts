@@ -59,11 +59,6 @@ export class TypeAccess<View extends RequestView> {
     return this.#batch.polls;
   }
 
-  /** The level whose formats may be written. A view at a follower has none, and never writes. */
-  get featureLevel(): number {
-    return this.#source.featureLevel ?? 0;
-  }
-
   orderOf(prefix: string): MemberOrder {
     return this.#batch.pending.orderOf(prefix, this.#source.replica.collections);
   }

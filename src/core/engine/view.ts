@@ -335,12 +335,11 @@ export class View extends RequestTime {
   /**
    * Deletes the client keys with this prefix. Uncommitted entries are overwritten without waiting
    * for their commit, because that wait would never end while other clients keep creating keys.
-   * `found` is called for each key that existed. As in Redis, there are no keyspace events.
+   * As in Redis, there are no keyspace events.
    */
-  deleteAll(prefix: string, found?: (key: string) => void): void {
+  deleteAll(prefix: string): void {
     this.source.observer?.flushes(prefix);
     for (const key of this.listing.from(prefix)) {
-      if (found !== undefined && this.live(this.#header(key, true))) found(key);
       this.work.wrote("keys", this.#store({ key, value: undefined }), key.length);
     }
   }

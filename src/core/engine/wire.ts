@@ -94,7 +94,7 @@ export const TRANSACTION: Codec<Transaction> = {
     );
     to.flag(transaction.valuesOnly === true);
     OPTIONAL_COUNT.write(to, transaction.bytesMax);
-    // This flag is unused, but it is part of the format of feature level 7.
+    // This flag is unused, but the last release still expects it.
     to.flag(false);
     if (partition !== undefined) to.count(partition);
     if (client !== undefined) to.count(client);

@@ -2,7 +2,7 @@
 
 import type { Logger } from "#base/logging/log.ts";
 import type { HelloMessage } from "../contracts/protocol/messages.ts";
-import { lacksLevel, PROTOCOL_REVISION, runsOldRelease } from "../contracts/protocol/protocol.ts";
+import { FEATURE_LEVEL_MIN, lacksLevel, runsOldRelease } from "../contracts/protocol/protocol.ts";
 import type { FeatureLevel } from "./feature-level.ts";
 import type { LinkRefusals } from "./refusals.ts";
 
@@ -29,8 +29,8 @@ export class Builds {
   }
 
   /** Why the sender of this `hello` is too old for a link, if it is. */
-  rejectionOf({ node, protocolRevision, featureLevelMax }: HelloMessage): string | undefined {
-    if (protocolRevision < PROTOCOL_REVISION) return runsOldRelease(node);
+  rejectionOf({ node, featureLevelMax }: HelloMessage): string | undefined {
+    if (featureLevelMax < FEATURE_LEVEL_MIN) return runsOldRelease(node);
     const level = this.level.current;
     return featureLevelMax < level ? lacksLevel(node, level) : undefined;
   }

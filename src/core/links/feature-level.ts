@@ -19,7 +19,7 @@ export class FeatureLevel {
   constructor({ stored, max, store }: LevelOptions) {
     this.max = max;
     this.#store = store;
-    this.#known = Math.max(stored, FEATURE_LEVEL_MIN - 1);
+    this.#known = stored < FEATURE_LEVEL_MIN ? 0 : stored;
   }
 
   /** The level whose formats this node uses. It only rises, and all members support it. */
@@ -28,8 +28,9 @@ export class FeatureLevel {
   }
 
   /**
-   * The level that this node reports to its peers. It is 6 until the node learns that its group has
-   * reached 7. A leader of 1.0.0-rc.2 would adopt a higher one, and so lock out its older members.
+   * The level that this node reports to its peers. It is 0 until the node learns that its group has
+   * reached FEATURE_LEVEL_MIN. A leader of the last release adopts a higher level than its own,
+   * which would lock out its older members, and answers a lower one with its own.
    */
   get known(): number {
     return this.#known;
@@ -41,11 +42,11 @@ export class FeatureLevel {
   }
 
   /**
-   * Raises and stores the level. A level that this build lacks is ignored; the nodes that have it
-   * will reject this node.
+   * Raises and stores the level. A level at which this build does not run is ignored. If it is too
+   * high, the nodes that have it will reject this node.
    */
   raise(level: number): void {
-    if (level > this.#known && level <= this.max) {
+    if (level > this.#known && level >= FEATURE_LEVEL_MIN && level <= this.max) {
       this.#known = level;
       this.#store(level);
     }

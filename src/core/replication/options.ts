@@ -15,7 +15,6 @@ import type { Build } from "../contracts/protocol/replica-state.ts";
 import type { Entry } from "../entries/formats/entry.ts";
 import type { Builds } from "../links/builds.ts";
 import type { LinkPool } from "../links/link-pool.ts";
-import type { Link } from "../links/network.ts";
 import type { CatchUpThrottle } from "./resources/catch-up-throttle.ts";
 import type { DiskMonitor } from "./resources/disk-monitor.ts";
 import type { Images } from "./resources/images.ts";
@@ -171,8 +170,6 @@ export interface GroupOptions extends GroupSettings, Environment {
   readonly disk: DiskMonitor;
   /** Returns the disk status of the node at this address, if that node has reported one. */
   dialerDisk(address: string): DiskStatus | undefined;
-  /** Returns the highest feature level of the node that has opened this link, or 0. */
-  dialerLevel(link: Link): number;
 }
 
 /** The controller's assignment for a group, as known to one worker. */

@@ -61,8 +61,6 @@ export interface FeedSource extends Pick<ResumedState, "history" | "isAlone"> {
   readonly compactedTo: number;
   /** Changes when the group may have lost committed writes or is replaced by another group. */
   readonly historyId: string;
-  /** Whether every member can read a token that has an epoch. */
-  readonly namesEpochs?: boolean;
   read(entries: Iterable<Entry>): ReadEntry[];
 }
 
@@ -136,9 +134,9 @@ export class Feed implements WatchedFeed {
     return this.#source.historyId;
   }
 
-  token(sequence: number, namesEpochs = this.#source.namesEpochs): string {
+  token(sequence: number): string {
     const { historyId } = this.#source;
-    return formatToken({ historyId, sequence, epoch: namesEpochs ? this.#epoch : undefined });
+    return formatToken({ historyId, sequence, epoch: this.#epoch });
   }
 
   judge(token: ResumeToken, watch: GroupWatch): Standing {

@@ -64,7 +64,7 @@ export interface WatchedFeed extends FlushSource {
   readonly historyId: string;
   /** The watchers' unread pages. The feed hands them committed entries before they are replaced. */
   readonly unread: Set<UnreadEvents>;
-  token(sequence: number, namesEpochs?: boolean): string;
+  token(sequence: number): string;
   /** Call it only once the feed has started. A watch whose token is `later` must wait. */
   judge(token: ResumeToken, watch: GroupWatch): Standing;
   read(entries: Iterable<Entry>): ReadEntry[];
@@ -183,14 +183,11 @@ export class GroupWatch implements Watch {
     return this.#pages;
   }
 
-  /**
-   * The token of the committed state, if the client has taken every event up to it. It names the
-   * epoch at any feature level, because only nodes that can read it serve a backup that follows.
-   */
+  /** The token of the committed state, if the client has taken every event up to it. */
   get current(): string | undefined {
     const feed = this.#feed;
     const isDrained = this.#live && this.#waiting.length === 0 && this.#unread === undefined;
-    return isDrained && feed.started ? feed.token(feed.position, true) : undefined;
+    return isDrained && feed.started ? feed.token(feed.position) : undefined;
   }
 
   get closed(): boolean {

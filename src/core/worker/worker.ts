@@ -280,7 +280,7 @@ export class Worker {
       });
     }
     const { featureLevel = 0, mapVersion } = answer;
-    // A controller of 1.0.0-rc.2 raises a new cluster to level 7 only with its first map.
+    // A controller of the last release raises the level of a new cluster only with its first map.
     if (featureLevel < FEATURE_LEVEL_MIN && mapVersion > 0) {
       throw refusal("upgrade_first", `${hasOldLevel("The cluster")}.`);
     }

@@ -1,6 +1,5 @@
 /** The scratch replica: a private replica on which a replay runs commands, and nothing expires. */
 import type { ReadSource } from "#core/contracts/interfaces/proposer.ts";
-import { FEATURE_LEVEL_MAX } from "#core/contracts/protocol/protocol.ts";
 import type { TimeToLive } from "#core/contracts/requests/operations.ts";
 import { PendingMembers } from "#core/engine/collections/pending-members.ts";
 import { runRequest } from "#core/engine/operations/table.ts";
@@ -57,7 +56,6 @@ export class Scratch {
     isCommitted: () => true,
     downtime: { checkExpiry() {} },
     // No peer sees these entries.
-    featureLevel: FEATURE_LEVEL_MAX,
   };
   readonly #nowMs: number;
   /** The IDs of collections that may no longer belong to a key, and whose members must then go. */

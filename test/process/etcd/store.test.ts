@@ -1,6 +1,5 @@
 /** The controllers' store against a real etcd: atomic commits, fencing, failover and bad input. */
 import { afterAll, beforeAll, describe, expect, spyOn, test } from "bun:test";
-import type { ControllerName } from "#core/contracts/api/status.ts";
 import type { RecordChange } from "#core/contracts/interfaces/controller-store.ts";
 import type { ControllerLeadership } from "#core/contracts/interfaces/shared-store.ts";
 import { levelRecord } from "#core/controller/records.ts";
@@ -60,32 +59,25 @@ describe.skipIf(!HAS_ETCD)("the store in etcd", () => {
     };
   });
 
-  test("has a format from level 8 on that 1.0.0-rc.2 refuses, and keeps it", async () => {
+  test("has a higher format at each level from 8 on, and keeps it", async () => {
     const store = new EtcdStore({ endpoints: [etcd.url] }, "levels");
     const client = new EtcdClient({ endpoints: [etcd.url] });
     const formats: number[] = [];
-    for (const change of [levelRecord(7), levelRecord(8), worker("w1")]) {
+    for (const change of [levelRecord(7), levelRecord(8), levelRecord(9), worker("w1")]) {
       await (await lead(store)).leadership.commit([change]);
       const key = encode("/kvnode/levels/head");
       const { kvs = [] } = await client.call<RangeResponse>("/v3/kv/range", { key });
       formats.push(...kvs.map((head) => JSON.parse(bytesOf(head).toString()).format));
     }
-    expect(formats).toEqual([1, 2, 2]);
+    expect(formats).toEqual([1, 2, 3, 3]);
     for (const open of [store, client]) open.close();
   });
 
-  test("tells the level of each standby, which is 7 if it names none", async () => {
+  test("tells the level of each standby", async () => {
     const store = new EtcdStore({ endpoints: [etcd.url] }, "standbys");
-    const [old, upgraded] = ["a", "b"].map((id) => ({ id, address: `http://${id}` })) as [
-      ControllerName,
-      ControllerName,
-    ];
-    await etcd.put("/kvnode/standbys/standbys/a http://a", JSON.stringify(old));
-    await store.standBy({ ...upgraded, featureLevelMax: 8 }, 60_000);
-    expect((await store.observe()).standbys).toEqual([
-      { ...old, featureLevelMax: 7 },
-      { ...upgraded, featureLevelMax: 8 },
-    ]);
+    const standby = { id: "a", address: "http://a", featureLevelMax: 8 };
+    await store.standBy(standby, 60_000);
+    expect((await store.observe()).standbys).toEqual([standby]);
     store.close();
   });
 

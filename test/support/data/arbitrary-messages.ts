@@ -136,7 +136,6 @@ const byType: { [Type in PeerMessage["type"]]: fc.Arbitrary<PeerMessage & { type
     hasDisk: fc.boolean(),
     leaderPriority: fc.nat(100),
     featureLevelMax: fc.nat(255),
-    protocolRevision: fc.nat(255),
     node: name,
     address: name,
   }),

@@ -1,6 +1,6 @@
 /** The `hello` of a test that plays a node. */
 import type { HelloMessage } from "#core/contracts/protocol/messages.ts";
-import { FEATURE_LEVEL_MAX, PROTOCOL_REVISION } from "#core/contracts/protocol/protocol.ts";
+import { FEATURE_LEVEL_MAX } from "#core/contracts/protocol/protocol.ts";
 
 export function helloOf(node: string, changes: Partial<HelloMessage> = {}): HelloMessage {
   return {
@@ -15,7 +15,6 @@ export function helloOf(node: string, changes: Partial<HelloMessage> = {}): Hell
     hasDisk: false,
     leaderPriority: 1,
     featureLevelMax: FEATURE_LEVEL_MAX,
-    protocolRevision: PROTOCOL_REVISION,
     ...changes,
   };
 }

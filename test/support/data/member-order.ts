@@ -23,7 +23,7 @@ export function comparable<T extends Member>(members: T[], unordered: Unordered 
   return members.toSorted((one, other) => (nameOf(one) < nameOf(other) ? -1 : 1));
 }
 
-/** These low limits also hold at feature level 7, and for the data of earlier releases. */
+/** These low limits also hold for the data of earlier releases. */
 function keepsOrder(members: readonly Member[], { stringSets, timedHashes }: Unordered): boolean {
   if (members.every((it) => typeof it === "string" && isInteger(it))) return members.length <= 512;
   const isExempt = (it: Member) =>

@@ -166,7 +166,6 @@ export type ReadSource = Pick<Proposer, "replica" | "partition" | "clockMs" | "i
   /** Absent if the reader never waits for uncommitted writes. */
   readonly commitWatermark?: number;
   readonly showsUnstored?: boolean;
-  readonly featureLevel?: number;
   readonly holdersOf?: Proposer["holdersOf"];
   readonly diskRoom?: Proposer["diskRoom"];
   /** Limits the memory of a request. By default, only the fixed limits apply. */

@@ -2,9 +2,10 @@
  * Encodes the `hello` message. It has the same four strings in every release, so that any node can
  * be told why it is refused. Most of its fields are sent as markers around the `instance` string:
  *
- *   [calls~|topics~]INSTANCE[~B<build>][~C<cluster>][~D][~J][~P<priority>]~R<revision>~L<level>~4~2
+ *   [calls~|topics~]INSTANCE[~B<build>][~C<cluster>][~D][~J][~P<priority>]~R2~L<level>~4~2
  *
- * A node ignores the markers that it does not know, and whatever follows the four strings.
+ * A node ignores the markers that it does not know, and whatever follows the four strings. The
+ * constant markers stay, because release 1.0.0-rc.3 refuses a `hello` without them.
  */
 
 import type { Codec } from "#base/encoding/codec.ts";
@@ -13,12 +14,10 @@ import type { HelloMessage, LinkPurpose } from "./messages.ts";
 
 type MarkedFacts = Omit<HelloMessage, "type" | "cluster" | "node" | "address">;
 
-/** An empty node of 1.0.0-rc.2 puts `checking~` first while it checks its members. */
-const START = /^(?:checking~)?(?:(calls|topics)~)?([^~]*)/;
+const START = /^(?:(calls|topics)~)?([^~]*)/;
 const BUILD_MARK = /~B(\d+)~/;
 const CLUSTER_MARK = /~C([^~]+)~/;
 const PRIORITY_MARK = /~P(\d+)~/;
-const REVISION_MARK = /~R(\d+)~/;
 const LEVEL_MARK = /~L(\d+)~4~2$/;
 
 function toMarkedInstance(facts: MarkedFacts): string {
@@ -30,8 +29,7 @@ function toMarkedInstance(facts: MarkedFacts): string {
     facts.hasDisk ? "~D" : "",
     facts.asksToJoin ? "~J" : "",
     facts.leaderPriority === LEADER_PRIORITY_DEFAULT ? "" : `~P${facts.leaderPriority}`,
-    `~R${facts.protocolRevision}`,
-    `~L${facts.featureLevelMax}~4~2`,
+    `~R2~L${facts.featureLevelMax}~4~2`,
   ].join("");
 }
 
@@ -39,7 +37,7 @@ function toMarkedInstance(facts: MarkedFacts): string {
  * Parses the markers that `toMarkedInstance` adds to an instance ID. It never fails, so that the
  * handshake gets far enough to tell a node of any release why it is refused.
  */
-export function fromMarkedInstance(text: string): MarkedFacts {
+function fromMarkedInstance(text: string): MarkedFacts {
   const [, purpose = "replication", instance = ""] = START.exec(text) ?? [];
   return {
     instance,
@@ -50,7 +48,6 @@ export function fromMarkedInstance(text: string): MarkedFacts {
     asksToJoin: text.includes("~J~"),
     leaderPriority: Number(PRIORITY_MARK.exec(text)?.[1] ?? LEADER_PRIORITY_DEFAULT),
     featureLevelMax: Number(LEVEL_MARK.exec(text)?.[1] ?? 0),
-    protocolRevision: Number(REVISION_MARK.exec(text)?.[1] ?? 0),
   };
 }
 

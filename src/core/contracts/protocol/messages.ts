@@ -64,8 +64,6 @@ export interface HelloMessage {
   readonly leaderPriority: number;
   /** The highest feature level that the sender supports. */
   readonly featureLevelMax: number;
-  /** The sender's PROTOCOL_REVISION, or 0 if it sent none. */
-  readonly protocolRevision: number;
 }
 
 /** Rejects the connection with a reason. The link closes after this message. */
@@ -197,8 +195,8 @@ export interface StateMessage {
 }
 
 /**
- * Passes the feature level from a leader to a follower whose level is lower. A leader of 1.0.0-rc.2
- * also sends it if its group stays at level 6. The message has no answer.
+ * Passes the feature level from a leader to a follower whose level is lower. The message has no
+ * answer.
  */
 export interface LevelMessage extends OfEpoch {
   readonly type: "level";
@@ -386,8 +384,8 @@ export interface RequestBarrierMessage extends OfEpoch {
 }
 
 /**
- * The leader's position at a moment after it received the request with this number. A leader that
- * supports CURRENT_READS_LEVEL sends it only with proof that it still led after that request.
+ * The leader's position at a moment after it received the request with this number. The leader
+ * sends it only with proof that it still led after that request.
  */
 export interface BarrierMessage extends OfEpoch {
   readonly type: "barrier";

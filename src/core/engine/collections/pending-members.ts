@@ -32,9 +32,9 @@ export class PendingMembers {
     this.#sequence = sequence;
   }
 
-  newId(type: CollectionType | "chunks", featureLevel?: number): string {
+  newId(type: CollectionType | "chunks"): string {
     const sequence = INJECTED_BUG === "collection-id-reused" ? 0 : this.#sequence;
-    return collectionId(type, sequence, this.#ids++, featureLevel);
+    return collectionId(type, sequence, this.#ids++);
   }
 
   record(prefix: string, change: CollectionMemberChange): void {

@@ -59,7 +59,7 @@ export class FlushSweep {
 
   /**
    * Whether a flush of whole databases may reply once its mark is committed. In a partition it may
-   * not, because a primary of release 1.0.0-rc.2 deletes the mark before every copy has the sweep.
+   * not, because a primary deletes the mark before every copy has the sweep.
    */
   get allowsEarlyReply(): boolean {
     return this.#leader.partition === undefined;

@@ -52,7 +52,7 @@ export const COUNTER_HANDLERS: Handlers<CounterOperation> = {
       read(from) {
         const key = KEY.read(from);
         const by = INTEGER_TEXT.read(from);
-        // The flag is unused, but it is part of the format of feature level 7.
+        // The flag is unused, but the last release still expects it.
         from.flag();
         return { do: "increment", key, by };
       },

@@ -32,7 +32,6 @@ import {
   toDigits,
 } from "../../entries/collections/metadata.ts";
 import {
-  PACKED_MAX,
   PackedMembers,
   type PackedOrder,
   TIME_BYTES,
@@ -405,8 +404,7 @@ export class Collection {
   }
 
   #create(): void {
-    const { pending, featureLevel } = this.view.types;
-    this.#id = pending.newId(this.type, featureLevel);
+    this.#id = this.view.types.pending.newId(this.type);
     if (this.#traits.isStream) this.#unpack();
     else this.#members = new PackedMembers("", 0, 0, this.#traits.order);
   }
@@ -455,7 +453,8 @@ export class Collection {
       return;
     }
     if (this.#id === "") this.#create();
-    if (this.#earliestMs !== undefined) this.#reviewExpiries();
+    if (this.#earliestMs !== undefined)
+      this.#earliestMs = this.packed?.earliestMs(this.#earliestMs);
     const members = this.#members;
     const isPacked = members instanceof PackedMembers;
     const extra = isPacked ? members.text : this.#extra;
@@ -484,13 +483,6 @@ export class Collection {
     if (members instanceof PackedMembers) {
       invariant(members.hasPlausibleCounts, "a packed collection's counts fit its members");
     } else if (members instanceof ChunkedMembers) members.checkEnds();
-  }
-
-  #reviewExpiries(): void {
-    this.#earliestMs = this.packed?.earliestMs(this.#earliestMs);
-    if (this.#earliestMs === undefined || this.view.types.featureLevel >= 8) return;
-    const { size, bytes } = this.#members;
-    if (size > LEVEL_7_TIMED_MAX || bytes > PACKED_MAX.bytes) this.#unpack();
   }
 }
 
@@ -533,11 +525,6 @@ export function range(start: number, end: number): number[] {
  * member replaces it.
  */
 const ABSENT = new PackedMembers("");
-/**
- * At feature level 7, a hash with a field TTL is packed only up to this many fields, and 2 KiB. For
- * a backup, a node of release 1.0.0-rc.2 packs the fields again, and drops those that do not fit.
- */
-const LEVEL_7_TIMED_MAX = 64;
 /**
  * A script is granted running time for each key that it uses. That time is enough to change a
  * packed collection with this many members. Only changes to larger collections earn extra time.

@@ -83,11 +83,9 @@ export function collectionId(
   type: CollectionType | "chunks",
   sequence: number,
   index: number,
-  featureLevel = 0,
 ): string {
   const code = type === "chunks" ? CHUNKS_CODE : DESCRIPTORS[type].code;
-  const mark = featureLevel >= 8 ? STABLE_MARK : 0;
-  const digits = toDigits(mark + sequence, SEQUENCE_DIGITS) + toDigits(index, INDEX_DIGITS);
+  const digits = toDigits(STABLE_MARK + sequence, SEQUENCE_DIGITS) + toDigits(index, INDEX_DIGITS);
   const excess = Math.floor(index / INDEXES);
   if (excess === 0) return code + digits;
   const moved = Array.from(digits, (digit, at) => {

@@ -133,8 +133,8 @@ export function lastingQuorum({ revert, target }: QuorumState): number {
  * Identifies the last decision on the lasting quorum, by the version of the entry that made it. The
  * number of followers could not, because the quorum may have changed and changed back. An entry
  * that decides nothing, such as a new member's, names the decision before it. One that decides
- * names itself, because an election gives it a new version if it is uncommitted. Below feature
- * level 8 no entry names a decision, so each version counts as one.
+ * names itself, because an election gives it a new version if it is uncommitted. An entry from
+ * before feature level 8 names no decision, so its version counts as one.
  */
 export function decisionOf(entry: Entry | undefined): string {
   if (entry?.value === undefined) return "0.0";

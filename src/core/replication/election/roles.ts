@@ -427,18 +427,18 @@ export class Roles {
 
   /**
    * Adopts a member's higher feature level. A candidate needs the level before it fetches entries,
-   * and a leader may have missed a raise. Rejects the member and returns false if it has data at
-   * level 6, unless this node knows that the group has left that level.
+   * and a leader may have missed a raise. Rejects a member of the last release and returns false,
+   * if one of the two has data, and neither knows that the group has reached FEATURE_LEVEL_MIN.
    */
   #takesLevel(link: PeerLink | undefined, message: StateMessage): boolean {
     const { options, record } = this.#state;
     const { level } = options.builds;
     const isOurs = record.identity && message.identity?.groupId === record.identity.groupId;
     if (isOurs) level.raise(message.featureLevel);
-    const isLevel6 = Math.max(level.known, message.featureLevel) < FEATURE_LEVEL_MIN;
-    // Nodes that have all been upgraded from that level accept each other.
-    const isEarlier = link?.peer?.featureLevelMax === FEATURE_LEVEL_MIN;
-    if (!isLevel6 || !isEarlier || !hasData(message.voteState)) return true;
+    if (Math.max(level.known, message.featureLevel) >= FEATURE_LEVEL_MIN) return true;
+    // Nodes that have all been upgraded from a lower level accept each other, and so do new ones.
+    const isNew = !hasData(message.voteState) && !hasData(this.#state.voteState);
+    if (isNew || link?.peer?.featureLevelMax !== FEATURE_LEVEL_MIN) return true;
     const reason = hasOldLevel(link.peer.node);
     options.builds.rejected(link.address, link.peer, reason);
     link.reject(reason);

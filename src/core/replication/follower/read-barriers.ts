@@ -14,7 +14,6 @@ import { KvError } from "#base/errors.ts";
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
 import type { BarrierReader, Freshness } from "../../contracts/interfaces/service.ts";
 import type { BarrierMessage } from "../../contracts/protocol/messages.ts";
-import { CURRENT_READS_LEVEL } from "../../contracts/protocol/protocol.ts";
 import type { Link } from "../../links/network.ts";
 import { assertRule } from "../assert-rule.ts";
 import { joinLast } from "../bug-effects.ts";
@@ -141,7 +140,7 @@ export class ReadBarriers {
       void this.#confirm(leader, readers);
       return;
     }
-    if (known !== undefined || leadership === undefined || !this.#confirmsBarriers(leadership)) {
+    if (known !== undefined || leadership === undefined) {
       tell(readers, known ?? "behind");
       return;
     }
@@ -153,11 +152,6 @@ export class ReadBarriers {
     link.send({ type: "requestBarrier", group, epoch, number, receivedBytes: link.receivedBytes });
     this.#scheduleTimeoutCheck();
   };
-
-  /** A leader of 1.0.0-rc.2 confirms forwarded reads, but answers barriers without any proof. */
-  #confirmsBarriers({ link }: FollowedLeader): boolean {
-    return this.#state.options.dialerLevel(link) >= CURRENT_READS_LEVEL;
-  }
 
   /** Serves the reads of a leader without a lease, once its followers have confirmed it. */
   async #confirm(leader: OwnLeadership, readers: BarrierReader[]): Promise<void> {

@@ -1,7 +1,6 @@
 /** The clients that wait for one group's replica to change: watchers, and reads of a version. */
 
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
-import { TOKEN_EPOCHS_LEVEL } from "../../contracts/protocol/protocol.ts";
 import type { WatchOptions } from "../../contracts/requests/watch.ts";
 import { generationOf } from "../../entries/formats/epoch.ts";
 import { readChange } from "../../entries/formats/reading.ts";
@@ -116,9 +115,6 @@ export class GroupWatches {
       get isAlone() {
         // A controller may have given a worker's partition to other workers.
         return state.options.copy === 0 && state.roster.members.length === 1;
-      },
-      get namesEpochs() {
-        return this.isAlone || state.options.builds.level.current >= TOKEN_EPOCHS_LEVEL;
       },
       read: (entries) => [...entries].map((entry) => readChange(entry, this.#clockMs, originMs)),
     };

@@ -22,7 +22,6 @@ import type {
   AnswerMessage,
   CompareMessage,
 } from "../../contracts/protocol/messages.ts";
-import { CURRENT_READS_LEVEL } from "../../contracts/protocol/protocol.ts";
 import type { QuorumState } from "../../entries/group/quorum-entry.ts";
 import type { Replica } from "../../entries/replica.ts";
 import { memberIsChanging } from "../membership/refusals.ts";
@@ -76,7 +75,6 @@ export class GroupLeader {
       followerCount: options.links.peers.length,
       assigned: leadership.copies.size > 0,
       pageBudget: Math.min(PAGE_BUDGET, 1 + (options.catchUpBytes ?? PAGE_BUDGET)),
-      namesDecisions: () => level.sent >= 8,
     });
     const parts = { ...options, leadership, leader };
     const sender = new Sender(parts);
@@ -84,7 +82,7 @@ export class GroupLeader {
     this.#leader = leader;
     this.#sender = sender;
     this.#pages = pages;
-    const level: LevelCheck = new LevelCheck(parts);
+    const level = new LevelCheck(parts);
     this.#proposer = new LeaderProposer({ ...parts, sender }, level);
     this.engine = this.#proposer.engine;
     const onRemoved = (index: number) => this.#proposer.memory.peerDown(index);
@@ -342,7 +340,6 @@ export class GroupLeader {
     this.#sender.stop();
     const { group, links } = this.#options;
     if (why === "stops" || this.#leader.assigned) return;
-    if (links.builds.level.current < CURRENT_READS_LEVEL) return;
     for (const peer of links.peers) peer.send({ type: "resign", group, epoch: this.epoch });
   }
 

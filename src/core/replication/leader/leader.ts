@@ -72,8 +72,6 @@ export interface LeaderOptions extends InitialState {
   readonly assigned?: boolean;
   /** Approximate size of one catch-up page, in UTF-16 code units. */
   readonly pageBudget: number;
-  /** Whether the feature level lets a quorum entry name its decision; see `decisionOf`. */
-  readonly namesDecisions?: () => boolean;
 }
 
 export interface WantedQuorum extends QuorumTerms {
@@ -105,7 +103,6 @@ export class Leader<Waiter> {
   readonly #replica: Replica;
   readonly #pending: PendingWrites<Waiter>;
   readonly #pageBudget: number;
-  readonly #namesDecisions: (() => boolean) | undefined;
   /** The sequence number of the last entry that changed the quorum; 0 if there is none. */
   #quorumSequence: number;
   /**
@@ -124,7 +121,6 @@ export class Leader<Waiter> {
     this.#replica = replica;
     this.sequence = sequence;
     this.#pageBudget = options.pageBudget;
-    this.#namesDecisions = options.namesDecisions;
     this.quorum = options.quorum;
     this.#quorumSequence = replica.get(QUORUM_KEY)?.sequence ?? 0;
     this.#assumed = options.quorum.writes;
@@ -566,7 +562,7 @@ export class Leader<Waiter> {
     const decision = decides
       ? decisionAt({ epoch: this.epoch, sequence: this.sequence + 1 })
       : decisionOf(this.#replica.get(QUORUM_KEY));
-    const value = quorumToValue(quorum, this.#namesDecisions?.() ? decision : undefined);
+    const value = quorumToValue(quorum, decision);
     const entry = this.accept([{ key: QUORUM_KEY, value }], nowMs)[0] as Entry;
     this.#quorumSequence = entry.sequence;
     return entry;

@@ -4,7 +4,6 @@
  * from that time, this leader has every acknowledged write. DESIGN.md has the whole argument.
  */
 
-import { CURRENT_READS_LEVEL } from "../../contracts/protocol/protocol.ts";
 import type { SendingParts } from "./sender.ts";
 
 /** How long a confirmation lasts, on the leader's clock. */
@@ -55,9 +54,9 @@ export class Lease {
 
   /** Must be called before the heartbeat of this round is sent. */
   sending(round: number): void {
-    const { leader, clock, links } = this.#parts;
-    // The winner of an election does not wait if it runs an earlier release, or in a partition.
-    if (leader.assigned || links.builds.level.current < CURRENT_READS_LEVEL) return;
+    const { leader, clock } = this.#parts;
+    // In a partition, the winner of an election does not wait.
+    if (leader.assigned) return;
     const atMs = clock.nowMs();
     const unconfirmed = this.#unconfirmed;
     while ((unconfirmed[0]?.atMs ?? atMs) + LEASE_MS <= atMs) unconfirmed.shift();

@@ -48,16 +48,18 @@ export class LevelCheck {
   check(): void {
     const { group, links, leadership } = this.#parts;
     const { level } = links.builds;
-    if (leadership.copies.size === 0 && level.known < level.max && !this.#awaitsRemoved()) {
-      level.raise(Math.max(level.current, minOf([...this.#supported(), level.max])));
+    if (leadership.copies.size === 0 && level.known < level.max) {
+      const supported = this.#awaitsRemoved() ? 0 : minOf([...this.#supported(), level.max]);
+      level.raise(Math.max(level.current, supported));
     }
-    const featureLevel = level.current;
+    // A primary must not pass on a level that its controller has not named.
+    const featureLevel = level.known;
     for (const [index, known] of this.#joined) {
       if (known >= featureLevel) continue;
       this.#joined.set(index, featureLevel);
       links.peers[index]?.send({ type: "level", group, epoch: leadership.epoch, featureLevel });
     }
-    this.sent = featureLevel;
+    this.sent = level.current;
   }
 
   /** Whether a removed node may not have heard of its removal yet. */

@@ -116,7 +116,7 @@ export function obstacleOf(probed: Probed, { group }: Host): Explanation | undef
 
 /**
  * Returns why only a person may add this node, if so. The node checks that too before it asks, but
- * perhaps against another member's history, and a node of release 1.0.0-rc.2 does not.
+ * perhaps against another member's history.
  */
 export function obstacleToAutoJoin(
   { address, state }: Probed,

@@ -31,8 +31,11 @@ type FromPeer = Exclude<PeerMessage, { type: "hello" | "refuse" | "calls" }>;
  */
 const LEFT = Number.NEGATIVE_INFINITY;
 
-/** How long a leader at level 6 is refused before it gets another chance to raise its level. */
-const LEVEL_6_RETRY_MS = 10_000;
+/**
+ * How long a leader below FEATURE_LEVEL_MIN keeps its link before it is refused. It raises its
+ * level only while all members are connected, so a new group of mixed releases needs that time.
+ */
+const OLD_LEVEL_WAIT_MS = 5_000;
 
 interface InboundLink {
   readonly link: Link;
@@ -45,6 +48,8 @@ interface InboundLink {
   disk?: DiskStatus | undefined;
   /** Set once the link has been handed over as a call or topic link. */
   callee?: LinkEvents | undefined;
+  /** When the peer named too low a feature level. Its groups' messages are ignored from then on. */
+  oldLevelAtMs?: number;
 }
 
 type HandedOver = Exclude<LinkPurpose, "replication">;
@@ -78,8 +83,6 @@ export class InboundLinks {
   readonly #options: InboundLinksOptions;
   readonly #work: LongWork;
   readonly #inbound = new Set<InboundLink>();
-  /** The instance IDs of the leaders that are refused because of their level. */
-  readonly #leadersAtLevel6 = new Set<string>();
 
   constructor(options: InboundLinksOptions) {
     this.#options = options;
@@ -112,6 +115,8 @@ export class InboundLinks {
         link.close(`silent for more than ${silenceMs} ms`);
       } else if (hello !== undefined && this.#rejectsOutdated(link, hello)) {
         link.close("the peer runs an older kvnode");
+      } else if (hello && inbound.oldLevelAtMs !== undefined) {
+        this.#rejectOldLevel(link, hello, inbound.oldLevelAtMs);
       } else if (hello && (inbound.hasTransferred || this.#work.isWorking(hello.instance))) {
         for (const group of groups.values()) group.roles.peerWorks(link);
       }
@@ -136,11 +141,6 @@ export class InboundLinks {
    */
   diskOf(address: string): DiskStatus | undefined {
     return [...this.#inbound].findLast(({ hello }) => hello?.address === address)?.disk;
-  }
-
-  /** Returns the highest feature level of this link's peer, or 0 if the link is closed. */
-  levelOf(link: Link): number {
-    return this.#inbound.values().find((each) => each.link === link)?.hello?.featureLevelMax ?? 0;
   }
 
   /** Whether part of a large message has arrived on any link since the last tick. */
@@ -242,24 +242,30 @@ export class InboundLinks {
   /** Refuses the link and returns true if the peer is too old. The peer then closes it. */
   #rejectsOutdated(link: Link, hello: HelloMessage): boolean {
     const { builds } = this.#options;
-    const isAtLevel6 = this.#leadersAtLevel6.has(hello.instance);
-    const reason = isAtLevel6 ? hasOldLevel(hello.node) : builds.rejectionOf(hello);
+    const reason = builds.rejectionOf(hello);
     if (reason === undefined) return false;
     builds.rejected(hello.address, hello, reason);
     link.send({ type: "refuse", reason });
     return true;
   }
 
-  /** Refuses a leader that says that its group stays at level 6, and drops its further messages. */
-  #rejectLevel6(inbound: InboundLink, hello: HelloMessage): void {
-    this.#leadersAtLevel6.add(hello.instance);
-    this.#options.clock.after(LEVEL_6_RETRY_MS, () => this.#leadersAtLevel6.delete(hello.instance));
-    this.#rejectsOutdated(inbound.link, hello);
-    inbound.hello = undefined;
+  /** Stops following a leader that has named too low a level, but keeps its link for now. */
+  #leaveOldLevel(inbound: InboundLink): void {
+    inbound.oldLevelAtMs = this.#work.ownClock.nowMs();
+    for (const group of this.#options.groups.values()) group.linkClosed(inbound.link, LEFT);
+  }
+
+  /** Shows why this node does not follow that leader, and refuses it once its time is up. */
+  #rejectOldLevel(link: Link, hello: HelloMessage, sinceMs: number): void {
+    const reason = hasOldLevel(hello.node);
+    this.#options.builds.rejected(hello.address, hello, reason);
+    if (this.#work.ownClock.nowMs() - sinceMs < OLD_LEVEL_WAIT_MS) return;
+    link.send({ type: "refuse", reason });
+    link.close(reason);
   }
 
   #fromPeer(inbound: InboundLink, hello: HelloMessage, message: FromPeer): void {
-    const { groups, logger, disk } = this.#options;
+    const { groups, logger, disk, builds } = this.#options;
     const { link } = inbound;
     if (message.type === "ping") {
       inbound.disk = message.disk;
@@ -270,8 +276,12 @@ export class InboundLinks {
       const { group } = message;
       if (groups.get(group)?.linkClosed(link, LEFT)) this.#options.leaderLost(hello, undefined);
       logger.debug("leader.left", { leader: hello.node, group });
+    } else if (inbound.oldLevelAtMs !== undefined) {
+      // This node has ignored some of the leader's messages, so the two must start over.
+      const hasRisen = message.type === "level" && message.featureLevel >= FEATURE_LEVEL_MIN;
+      if (hasRisen) link.close("the feature level has risen");
     } else if (message.type === "level" && message.featureLevel < FEATURE_LEVEL_MIN) {
-      this.#rejectLevel6(inbound, hello);
+      if (builds.level.known < FEATURE_LEVEL_MIN) this.#leaveOldLevel(inbound);
     } else if (message.type !== "pong" && !isAnswer(message)) {
       groups.get(message.group)?.message(link, hello.address, message);
     }

@@ -22,11 +22,7 @@ import {
 import { isMuchFaster } from "../../contracts/protocol/disk.ts";
 import { emptyRecord } from "../../contracts/protocol/group-record.ts";
 import type { HelloMessage } from "../../contracts/protocol/messages.ts";
-import {
-  FEATURE_LEVEL_MAX,
-  FEATURE_LEVEL_MIN,
-  PROTOCOL_REVISION,
-} from "../../contracts/protocol/protocol.ts";
+import { FEATURE_LEVEL_MAX, FEATURE_LEVEL_MIN } from "../../contracts/protocol/protocol.ts";
 import type { Replica } from "../../entries/replica.ts";
 import { Builds } from "../../links/builds.ts";
 import { CrashProber } from "../../links/crash-prober.ts";
@@ -396,7 +392,6 @@ export class Node {
       replicaCount: () => Math.max(1, this.#groups.size),
       disk: this.disk,
       dialerDisk: (address) => this.#inbound.diskOf(address),
-      dialerLevel: (link) => this.#inbound.levelOf(link),
       changed: () => this.events.emit("groupChanged", group),
       followed: () => this.events.emit("followed"),
       returned: () => this.events.emit("returned"),
@@ -620,6 +615,5 @@ function createHello({ settings, storage, random, build }: NodeParts, node: Node
     // Without FAILOVER_TIMEOUT, this node would neither campaign when asked, nor hand over later.
     leaderPriority: settings.failoverMs === undefined ? 0 : settings.leaderPriority,
     featureLevelMax,
-    protocolRevision: PROTOCOL_REVISION,
   };
 }

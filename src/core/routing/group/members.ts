@@ -9,7 +9,6 @@ import type {
   MemberService,
   MemberStatus,
 } from "../../contracts/api/members.ts";
-import { AUTOMATIC_MEMBERS_LEVEL } from "../../contracts/protocol/protocol.ts";
 import { changingMember, type GroupMember, isVoter } from "../../entries/group/membership.ts";
 import { QUORUM_KEY } from "../../entries/group/quorum-entry.ts";
 import type { GroupLeader } from "../../replication/leader/group-leader.ts";
@@ -105,12 +104,11 @@ export class GroupMembers implements MemberService {
     const role = readOnly ? "read-only" : "joining";
     // A single node stops following the wall clock with its first peer.
     leader.storeClockStep();
-    const isAutomatic = ifAsking && this.#node.featureLevel >= AUTOMATIC_MEMBERS_LEVEL;
     const sequence = leader.memberChanges.add({
       address,
       name,
       role,
-      ...(isAutomatic && { isAutomatic }),
+      ...(ifAsking && { isAutomatic: true }),
     });
     const isOver = () => group.leader !== leader || leader.commitWatermark >= sequence;
     await this.#until(isOver, this.#node.settings.replicationTimeoutMs);

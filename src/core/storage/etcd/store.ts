@@ -1,6 +1,5 @@
 /** The store that several controllers share in etcd: who leads, and how to take the lead. */
 
-import type { ControllerName } from "../../contracts/api/status.ts";
 import type {
   ControllerLeadership,
   LeaderRecord,
@@ -9,7 +8,6 @@ import type {
   Standby,
 } from "../../contracts/interfaces/shared-store.ts";
 import { StorageError } from "../../contracts/interfaces/storage.ts";
-import { FEATURE_LEVEL_MIN } from "../../contracts/protocol/protocol.ts";
 import { EtcdClient, type EtcdOptions, hostOf } from "./client.ts";
 import { Layout } from "./layout.ts";
 import { EtcdLeadership } from "./leadership.ts";
@@ -57,11 +55,7 @@ export class EtcdStore implements SharedStore {
     const { cluster, last } = layout.parseHead(headText);
     return {
       leader: leaderText === undefined ? undefined : layout.parse<LeaderRecord>(leaderText),
-      // A standby of 1.0.0-rc.2 names no level.
-      standbys: standbys.map((text) => ({
-        featureLevelMax: FEATURE_LEVEL_MIN,
-        ...layout.parse<ControllerName>(text),
-      })),
+      standbys: standbys.map((text) => layout.parse<Standby>(text)),
       cluster,
       version: last,
       acquire: (leader, leaseMs) => this.#acquire({ leaderText, headText }, leader, leaseMs),

@@ -88,9 +88,9 @@ export const CONTROLLER_SCHEMA: Schema = {
      checksum INTEGER NOT NULL,
      PRIMARY KEY (kind, id)
    ) STRICT, WITHOUT ROWID;`,
-  // Release 1.0.0-rc.2 opens version 9. The record of feature level 8 raises the version to 10.
-  version: 9,
-  versionMax: 10,
+  // Release 1.0.0-rc.3 opens version 10. The record of feature level 9 raises the version to 11.
+  version: 10,
+  versionMax: 11,
   recoveryAdvice:
     "restore the latest copy of its directory (a controller that starts empty creates a new " +
     "cluster, which can't use the workers' data)",

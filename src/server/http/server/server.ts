@@ -9,7 +9,6 @@ import {
   PEER_PATH,
   PROGRESS_HEADER,
 } from "#core/contracts/interfaces/forward-port.ts";
-import { fromMarkedInstance } from "#core/contracts/protocol/hello-codec.ts";
 import type { Access } from "../../security/access.ts";
 import type { Certificates, ServerTls } from "../../security/certificates.ts";
 import { refuseBrowserLink } from "../access/cross-site.ts";
@@ -158,8 +157,7 @@ export function listen<Data>(options: ListenOptions<Data>): Listeners<Server<Dat
 function takeProgressReport({ headers }: Request): Response | undefined {
   const peer = headers.get(PROGRESS_HEADER);
   if (peer === null || peer.length > PEER_NAME_MAX) return undefined;
-  // A node of 1.0.0-rc.2 names itself with the markers of its `hello`.
-  systemClock.longWork.reported(fromMarkedInstance(peer).instance);
+  systemClock.longWork.reported(peer);
   return new Response(null, { status: 204, headers: { "cache-control": NO_STORE } });
 }
 

@@ -68,7 +68,7 @@ export class LoadBatch {
     }
     if (leader.refusal !== undefined) throw leader.refusal;
     for (const [at, { key, type, metadata, expiresAtMs }] of this.#packed.entries()) {
-      const id = collectionId(type, leader.sequence + 1, at, leader.featureLevel);
+      const id = collectionId(type, leader.sequence + 1, at);
       const value = formatMetadata({ ...metadata, id });
       writes.push({ key, value, type, expiresAtMs });
     }

@@ -120,7 +120,6 @@ function encode({ id, led, endpoint, health, isCluster }: Description): string[]
   const { host = "", port = "", isLocal = false } = endpoint ?? {};
   const { ip = "", hostname = "", tlsPort = "" } = endpoint ?? {};
   const [local, mode] = [isLocal ? "local" : "", isCluster ? "cluster" : ""];
-  // 1.0.0-rc.2 ignores the fields after `mode`.
   return [String(led), host, port, local, health, id, mode, ip, hostname, tlsPort];
 }
 

@@ -11,11 +11,6 @@ export const SILENT_CHECKS_MAX = 10;
 export const RETURN_CHECKS = 3;
 /** A link that closes after at most this many silent checks was working until then. */
 const WORKING_CHECKS = 2;
-/**
- * Release 1.0.0-rc.2 sends no status, but closes a working link after 30 s without use. A link that
- * ends sooner after a message, or stays open for longer, has failed.
- */
-const UNUSED_CHECKS = { min: 25, max: 40 };
 /** The most processes to remember. Each restart makes a new one, so the oldest are forgotten. */
 const PUBLISHERS_MAX = 1_024;
 
@@ -28,8 +23,7 @@ export interface PublishersParts {
 }
 
 interface Publisher {
-  /** Undefined for a process that has never sent a status. */
-  activity: Activity | undefined;
+  activity: Activity;
   silentChecks: number;
   checksSinceMessage: number;
   /** When its link closed, unless it has a new one. */
@@ -56,7 +50,10 @@ export class Publishers {
   }
 
   received(from: string): void {
-    this.#publisher(from).checksSinceMessage = 0;
+    const publisher = this.#publisher(from);
+    publisher.checksSinceMessage = 0;
+    // The status that said so is missing if the link is newer than the sender's first message.
+    publisher.activity = "publishing";
   }
 
   /** The processes whose messages have arrived since the last check. */
@@ -84,9 +81,8 @@ export class Publishers {
   ended(from: string, how: LinkEnd): void {
     const { nowMs, missed, gone } = this.#parts;
     const publisher = this.#publisher(from);
-    const { activity, silentChecks, checksSinceMessage } = publisher;
-    const isBroken = how === "replaced" || checksSinceMessage < UNUSED_CHECKS.min;
-    if (how === "unread" || (activity === undefined && isBroken)) missed(nowMs(), "a link broke");
+    const { activity, silentChecks } = publisher;
+    if (how === "unread") missed(nowMs(), "a link broke");
     if (how === "replaced") return;
     gone(from);
     if (activity === "quiet" && silentChecks <= WORKING_CHECKS) publisher.activity = "idle";
@@ -99,8 +95,8 @@ export class Publishers {
     const { nowMs, missed, gone } = this.#parts;
     for (const [from, publisher] of this.#publishers) {
       publisher.checksSinceMessage += 1;
-      if (++publisher.silentChecks !== patienceWith(publisher)) continue;
-      if (publisher.activity !== undefined) publisher.activity = "idle";
+      if (++publisher.silentChecks !== SILENT_CHECKS_MAX || publisher.activity === "idle") continue;
+      publisher.activity = "idle";
       gone(from);
       missed(publisher.closedAtMs ?? nowMs(), "a node has failed");
     }
@@ -119,17 +115,11 @@ export class Publishers {
       if (oldest !== undefined) this.#publishers.delete(oldest[0]);
     }
     return this.#publishers.getOrInsert(from, {
-      activity: undefined,
+      activity: "idle",
       silentChecks: 0,
       checksSinceMessage: Number.POSITIVE_INFINITY,
       closedAtMs: undefined,
       missedId: undefined,
     });
   }
-}
-
-/** After how many silent checks the node counts as failed, if it is expected to send anything. */
-function patienceWith({ activity, closedAtMs }: Publisher): number | undefined {
-  if (activity === undefined) return closedAtMs === undefined ? UNUSED_CHECKS.max : undefined;
-  return activity === "idle" ? undefined : SILENT_CHECKS_MAX;
 }

@@ -58,17 +58,13 @@ function problemOf(
   group: string | undefined,
   { url }: NodeClient,
 ) {
-  if (head?.kvnode !== "changes") return tooOld(url);
+  if (head?.kvnode !== "changes") return `${url} sends no changes: upgrade it.`;
   if (head.format !== CHANGES_FORMAT) return `${url} runs a newer kvnode: use that version.`;
   if (group === undefined || head.group === group) return undefined;
   return (
     `The archive is that of group ${group}, but ${url} is in group ${head.group}: ` +
     "select a node of the archive's group, or give this group an archive of its own."
   );
-}
-
-function tooOld(url: string): string {
-  return `The group of ${url} can't be followed: upgrade all its nodes to 1.0.0-rc.3 or later.`;
 }
 
 async function openAtLeader(first: NodeClient, path: string): Promise<ReadableStream<Uint8Array>> {
@@ -82,7 +78,6 @@ async function openAtLeader(first: NodeClient, path: string): Promise<ReadableSt
           `${first.url} is part of a partitioned cluster, which has no archives: take backups.`,
         );
       }
-      if (field === "follow") throw new UsageError(tooOld(first.url));
     }
     if (!isLeaderless(answer) && answer.status < 500 && answer.status !== 429) {
       throw refusal(answer);

@@ -21,7 +21,6 @@ import {
 } from "../options/client-options.ts";
 import {
   confirmation,
-  guardOf,
   headersOf,
   idempotencyKeyOption,
   ifVersionOption,
@@ -82,7 +81,7 @@ function run(key: string | undefined, options: DeleteOptions): Promise<void> {
 
 async function remove(key: string, options: DeleteOptions): Promise<void> {
   const headers = headersOf(options);
-  const path = keyPath(key, { keyEncoding: options.keyEncoding, ...guardOf(headers) });
+  const path = keyPath(key, { keyEncoding: options.keyEncoding });
   const answer = await sendWrite(options, { method: "DELETE", path, headers }, key);
   if (answer.existed === false) throw new CommandError(`There was no key ${showKey(key)}.`);
   if (options.json) return;

@@ -119,10 +119,8 @@ async function* explainingFullDisk(bytes: AsyncIterable<Uint8Array>): AsyncGener
 }
 
 async function noteOtherDatabases(client: NodeClient, isResp: boolean): Promise<void> {
-  // The node may have no leader. A node of 1.0.0-rc.2 refuses the level, and always reads locally.
-  const { databases } = await client
-    .get<DatabaseList>("/databases?level=local")
-    .catch(() => client.get<DatabaseList>("/databases"));
+  // The node may have no leader.
+  const { databases } = await client.get<DatabaseList>("/databases?level=local");
   for (const { db, keys } of databases) {
     if (db === selectedDatabase()) continue;
     // An export does not record its database, so the command that loads it must name that too.

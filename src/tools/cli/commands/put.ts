@@ -12,7 +12,6 @@ import { addKeyOptions, type KeyOptions, keyEncodingOption } from "../options/cl
 import {
   confirmation,
   durationOption,
-  guardOf,
   headersOf,
   idempotencyKeyOption,
   ifVersionOption,
@@ -69,7 +68,7 @@ async function put(key: string, value: string, options: PutOptions): Promise<voi
   const { raw, ttl, keyEncoding } = options;
   const headers = headersOf(options);
   const asRaw = raw && { raw: "", ttl: ttlText(ttl) };
-  const path = keyPath(key, { ...asRaw, keyEncoding, ...guardOf(headers) });
+  const path = keyPath(key, { ...asRaw, keyEncoding });
   const { body, shown } = await bodyOf(value, options);
   const answer = await sendWrite(options, { method: "PUT", path, body, headers }, key);
   if (options.json) return;

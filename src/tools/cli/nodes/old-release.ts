@@ -3,7 +3,7 @@ import type { ErrorCode } from "#base/errors.ts";
 import type { Answer, Reply } from "../../client/exchange.ts";
 import { OldReleaseError } from "./errors.ts";
 
-const OLDEST_RELEASE = "1.0.0-rc.2";
+const OLDEST_RELEASE = "1.0.0-rc.3";
 
 /** How every release refuses a route, a parameter or a field that it lacks. */
 const UNKNOWN: readonly unknown[] = [

@@ -9,7 +9,6 @@ import { parseRequestId } from "#core/contracts/requests/idempotency-key.ts";
 import { TTL_MS_MAX } from "#core/contracts/requests/transaction.ts";
 import { NotAllowed, parseTimeout } from "#server/config/setting.ts";
 import type { Answer, NodeRequest } from "../../client/exchange.ts";
-import type { Query } from "../../client/keys.ts";
 import { printLine, printNote } from "../io/output.ts";
 import { selectedDatabase } from "../nodes/database.ts";
 import { IndeterminateError } from "../nodes/errors.ts";
@@ -62,14 +61,6 @@ export function headersOf(options: WriteOptions): Record<string, string> {
     ...(ifVersion === undefined ? {} : { "if-match": `"${ifVersion}"` }),
     ...(idempotencyKey === undefined ? {} : { "idempotency-key": idempotencyKey }),
   };
-}
-
-/**
- * Names database 0 in a write that has such headers. Release 0.1 would ignore the headers and write
- * anyway, but it refuses this parameter.
- */
-export function guardOf(headers: Record<string, string>): Query {
-  return Object.keys(headers).length > 0 && selectedDatabase() === 0 ? { db: 0 } : {};
 }
 
 /** Formats a duration for the API. JSON and queries leave out an undefined one. */

@@ -98,9 +98,6 @@ function sourceOf({ node, address, client, problem }: Reached): Source {
   async function sample({ ms, prefix, delimiter, signal }: Question): Promise<Sample> {
     const path = pathWith("/top", { for: formatDuration(ms), prefix, delimiter });
     const reply = await client.within(ms + client.timeoutMs).request({ path, signal });
-    if (reply.status === 404) {
-      throw new NoSamplesError(`${address} runs a release without kvnode top: upgrade it.`);
-    }
     if (!reply.ok) throw refusal(reply);
     // A node whose status is forbidden is known only by its URL.
     if (reply.body.node === node || node === client.url) return reply.body as unknown as Sample;

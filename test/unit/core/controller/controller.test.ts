@@ -444,19 +444,19 @@ describe("the feature level", () => {
     const store = openControllerStore({ directory, nodeId: "controller" });
     const { world, w1, w2, w3, waitsFor } = await oldCluster({ store });
     await world.sendHeartbeat(w1, NEW);
-    expect(await world.sendHeartbeat(w2, NEW)).toMatchObject({ featureLevel: 7 });
+    expect(await world.sendHeartbeat(w2, NEW)).toMatchObject({ featureLevel: 8 });
     expect(waitsFor()).toEqual(["w3"]);
-    expect(await world.sendHeartbeat(w3, NEW)).toMatchObject({ featureLevel: 8 });
+    expect(await world.sendHeartbeat(w3, NEW)).toMatchObject({ featureLevel: 9 });
     world.restart();
-    expect(await world.sendHeartbeat(w1, NEW)).toMatchObject({ featureLevel: 8 });
+    expect(await world.sendHeartbeat(w1, NEW)).toMatchObject({ featureLevel: 9 });
     expect(await world.sendHeartbeat(w2)).toMatchObject({
       code: "upgrade_first",
       message: expect.stringContaining("upgrade w2"),
     });
-    expect(await world.sendHeartbeat(w2, { instance: "" })).toMatchObject({ featureLevel: 8 });
+    expect(await world.sendHeartbeat(w2, { instance: "" })).toMatchObject({ featureLevel: 9 });
     store.close();
     using file = new Database(join(directory, "kvnode.db"));
-    expect(versionOf(file)).toBe(10);
+    expect(versionOf(file)).toBe(11);
   });
 
   test("is the highest that all workers support, under a later controller too", async () => {
@@ -471,7 +471,7 @@ describe("the feature level", () => {
     world.restart();
     await world.sendHeartbeat(w1, { ...NEW, stopping: true });
     await world.sendHeartbeat(w2, NEW);
-    expect([world.controller.featureLevel, waitsFor()]).toEqual([7, ["w1", "w3"]]);
+    expect([world.controller.featureLevel, waitsFor()]).toEqual([8, ["w1", "w3"]]);
   });
 
   test("waits for a worker that is down only while it has replicas", async () => {
@@ -494,28 +494,28 @@ describe("the feature level", () => {
     expect(waitsFor()).toEqual(["w2", "w3", "w4"]);
   });
 
-  test("is 7 in a new cluster before its workers are known, also after a restart", async () => {
+  test("is 8 in a new cluster before its workers are known, also after a restart", async () => {
     const world = new World({});
     const answer = await world.sendHeartbeat(new ScriptedWorker("w1"), NEW);
-    expect(answer).toMatchObject({ mapVersion: 0, featureLevel: 7 });
+    expect(answer).toMatchObject({ mapVersion: 0, featureLevel: 8 });
     world.restart();
-    expect(await world.sendHeartbeat(new ScriptedWorker("w2"))).toMatchObject({ featureLevel: 7 });
+    expect(await world.sendHeartbeat(new ScriptedWorker("w2"))).toMatchObject({ featureLevel: 8 });
   });
 
   test("waits for a standby controller of the previous release", async () => {
-    const standby = { id: "c2", address: "http://c2", featureLevelMax: 7 };
+    const standby = { id: "c2", address: "http://c2", featureLevelMax: 8 };
     const { world, w1, waitsFor } = await oldCluster();
     world.standbys.push(standby);
     for (const worker of world.workers) await world.sendHeartbeat(worker, NEW);
-    expect([world.controller.featureLevel, waitsFor()]).toEqual([7, ["c2"]]);
-    standby.featureLevelMax = 8;
-    expect(await world.sendHeartbeat(w1, NEW)).toMatchObject({ featureLevel: 8 });
+    expect([world.controller.featureLevel, waitsFor()]).toEqual([8, ["c2"]]);
+    standby.featureLevelMax = 9;
+    expect(await world.sendHeartbeat(w1, NEW)).toMatchObject({ featureLevel: 9 });
   });
 
-  test("rejects a worker up to release 0.8, and stores nothing for it", async () => {
+  test("rejects a worker up to release 1.0.0-rc.2, and stores nothing for it", async () => {
     const world = new World({});
     const before = [...world.store.load()];
-    const answer = await world.sendHeartbeat(new ScriptedWorker("old"), { featureLevelMax: 6 });
+    const answer = await world.sendHeartbeat(new ScriptedWorker("old"), { featureLevelMax: 7 });
     expect(answer).toMatchObject({
       code: "controller_unavailable",
       message: expect.stringMatching(/^old runs a release before .* stop all nodes/),
@@ -523,15 +523,15 @@ describe("the feature level", () => {
     expect([...world.store.load()]).toEqual(before);
   });
 
-  test("of a cluster that stayed at 6 admits only upgraded workers, and then rises", async () => {
+  test("of a cluster that stayed at 7 admits only upgraded workers, and then rises", async () => {
     const { world, w1 } = await oldCluster();
-    world.store.commit([levelRecord(6)]);
+    world.store.commit([levelRecord(7)]);
     world.restart();
     expect(await world.sendHeartbeat(w1)).toMatchObject({
       code: "controller_unavailable",
-      message: expect.stringMatching(/^w1 is at feature level 6.* stop all nodes/),
+      message: expect.stringMatching(/^w1 is still at feature level 7.* stop all nodes/),
     });
     for (const worker of world.workers) await world.sendHeartbeat(worker, NEW);
-    expect(world.controller.featureLevel).toBe(8);
+    expect(world.controller.featureLevel).toBe(9);
   });
 });

@@ -31,7 +31,6 @@ class Store extends ManualLeader {
     const send = (list: readonly KeyEvent[]) => events.push(...list.map((it) => it.type.slice(2)));
     super(replica, { run, eventSink: { defaultFlags: "EA", send, opened() {}, closed() {} } });
     this.events = events;
-    this.featureLevel = 8;
   }
 
   /** Returns the reply without the lengths. The name `LONG` makes a hash large. */
@@ -259,15 +258,15 @@ test("a backup gets all fields, even a long one that a write could not add there
   ]);
 });
 
-test.each([7, 8])("at feature level %d, hundreds of fields expire each in time", async (level) => {
+test.each(["packed", "large"])("in a %s hash, hundreds of fields expire in time", async (form) => {
   const random = createSeededRandom(SEED);
   const below = (limit: number) => Math.floor(random.next() * limit);
   const store = new Store();
-  store.featureLevel = level;
   // A load keeps its order, so the first field need not be the first to expire.
   const members = times(400, (at) => ({ name: `${at}`, value: "1", ttlMs: 1 + below(900) }));
   const load = { do: "load", key: "h", type: "hash", replaces: true, ttlMs: undefined } as const;
   await store.finish(store.redis({ ...load, members }));
+  if (form === "large") for (const line of ["HSET h LONG 1", "HDEL h LONG"]) await store.ask(line);
   const model = new Map(members.map(({ name, ttlMs }) => [name, store.nowMs + ttlMs]));
   for (let step = 0; step < 300; step++) {
     const [name, ttlMs] = [`${below(400)}`, 1 + below(300)];
@@ -284,7 +283,7 @@ test.each([7, 8])("at feature level %d, hundreds of fields expire each in time",
     for (const [each, ms] of model) if (ms <= store.nowMs) model.delete(each);
     store.sweep();
     const { size, isPacked, earliestMs } = parseMetadata(store.replica.get("h")?.value ?? "");
-    expect([size, isPacked]).toEqual([model.size, level === 8]);
+    expect([size, isPacked]).toEqual([model.size, form === "packed"]);
     if (isPacked) expect(earliestMs ?? Infinity).toBe(Math.min(...model.values()));
   }
   expect((await store.ask("HKEYS h")).split(" ").sort()).toEqual([...model.keys()].sort());

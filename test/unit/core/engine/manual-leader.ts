@@ -22,7 +22,7 @@ export const DEADLINE_MS = 5_000;
 export class ManualLeader implements Proposer {
   isSingle = false;
   showsUnstored = false;
-  featureLevel = FEATURE_LEVEL_MAX;
+  readonly featureLevel = FEATURE_LEVEL_MAX;
   readonly isBacklogged = false;
   readonly replica: Replica;
   readonly epoch = 2;

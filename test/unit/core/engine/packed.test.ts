@@ -105,12 +105,9 @@ test("a name is not found in the bytes of other names, values or expiry times", 
   expect(packed.all().map(({ name, value }) => [name, value])).toEqual([...model]);
 });
 
-const storedAfter = (...lines: Command[]) => storedAt(8, lines);
-
 /** Runs the commands one by one, and returns the form and size of the key `k`. */
-async function storedAt(featureLevel: number, lines: readonly Command[]) {
+async function storedAfter(...lines: Command[]) {
   const leader = new RedisLeader();
-  leader.featureLevel = featureLevel;
   for (const line of lines) {
     expect(await leader.run(line)).toMatch(/^[+:*$]/);
   }
@@ -195,10 +192,8 @@ test.each<[string, number, (size: number) => Command[]]>([
   expect(await storedAfter(...linesOf(size))).toEqual({ isPacked: false, size });
 });
 
-describe.each([
-  { level: 7, members: 64, ofBytes: 32 },
-  { level: 8, members: 512, ofBytes: 96 },
-])("at feature level $level, a hash with field TTLs is packed", ({ level, members, ofBytes }) => {
+describe("a hash with field TTLs is packed", () => {
+  const [members, ofBytes] = [512, 96];
   const hexpire = (key: string, names: readonly string[]) =>
     `HEXPIRE ${key} 9 FIELDS ${names.length} ${names.join(" ")}`;
   const hsetex = (words: readonly string[]) =>
@@ -232,7 +227,7 @@ describe.each([
         const all = wordsOf(size);
         const names = all.filter((_, at) => at % 2 === 0);
         const isPacked = size === sizeMax;
-        expect(await storedAt(level, linesOf(all, names))).toEqual({ isPacked, size });
+        expect(await storedAfter(...linesOf(all, names))).toEqual({ isPacked, size });
       }
     }
   });
@@ -329,7 +324,6 @@ test.each([
   ["zset", 300, -1],
 ] as const)("a load estimates the memory of a %s of %d (TTL at %p)", async (type, size, at) => {
   const leader = new RedisLeader();
-  leader.featureLevel = 8;
   await leader.run("SET other 1 EX 9");
   const before = leader.replica.bytes;
   await leader.run(restore(type, size, at));

@@ -7,10 +7,11 @@ import {
   ID_LENGTH,
   parseMetadata,
 } from "#core/entries/collections/metadata.ts";
+import { toOldId } from "../../../support/data/old-collection-id.ts";
 
-test("the first 262,144 IDs of a batch are those that release 0.3 has stored", () => {
-  expect(collectionId("list", 65, 0)).toBe("L00000011000");
-  expect(collectionId("list", 65, 2 ** 18 - 1)).toBe("L00000011ooo");
+test("the first 262,144 IDs of a batch differ in one bit from those of release 0.3", () => {
+  expect(toOldId(collectionId("list", 65, 0))).toBe("L00000011000");
+  expect(toOldId(collectionId("list", 65, 2 ** 18 - 1))).toBe("L00000011ooo");
 });
 
 test("later IDs differ from all others, and are valid in keys and metadata", () => {
@@ -22,11 +23,11 @@ test("later IDs differ from all others, and are valid in keys and metadata", () 
   expect(all.map(formatMetadata).map(parseMetadata)).toMatchObject(all);
 });
 
-test("from feature level 8 on, a member has the same slot in every collection", () => {
-  const slotsAt = (level: number) =>
-    [1, 2 ** 40].flatMap((batch) =>
-      [0, 2 ** 29 - 1].map((at) => slotOf(prefixOf(collectionId("set", batch, at, level)), "a")),
-    );
-  expect(new Set(slotsAt(7)).size).toBe(4);
-  expect(new Set(slotsAt(8)).size).toBe(1);
+test("a member has the same slot in every collection, except in those with an old ID", () => {
+  const ids = [1, 2 ** 40].flatMap((batch) =>
+    [0, 2 ** 29 - 1].map((at) => collectionId("set", batch, at)),
+  );
+  const slotsIn = (some: string[]) => new Set(some.map((id) => slotOf(prefixOf(id), "a")));
+  expect(slotsIn(ids.map(toOldId)).size).toBe(4);
+  expect(slotsIn(ids).size).toBe(1);
 });

@@ -61,12 +61,12 @@ class Mixed extends MemoryCluster {
     member.start({ featureLevelMax: RELEASES[release] });
   }
 
-  /** Stops a member, and gives it the directory of a group that never reached level 7. */
-  lowerToLevel6(member: Member): void {
+  /** Stops a member, and gives it the directory of a group that never reached level 8. */
+  lowerToLevel7(member: Member): void {
     member.stop();
     const storage = this.disks.create(member.settings.nodeId);
     Array.from(storage.load());
-    storage.commit([levelChange(6)]);
+    storage.commit([levelChange(7)]);
     storage.close();
   }
 
@@ -96,9 +96,9 @@ test("a new group gets the level without using a sequence number, and logs it on
   expect(group.lines.filter((line) => line.startsWith("upgrade.complete"))).toHaveLength(3);
 });
 
-describe("a release before 1.0.0-rc.2", () => {
-  const ADVICE = /runs a release before 1\.0\.0-rc\.2, .* stop all nodes, .* take a backup first/;
-  const makeOld = ({ node }: Member) => Object.assign(node.hello, { protocolRevision: 1 });
+describe("a release before 1.0.0-rc.3", () => {
+  const ADVICE = /runs a release before 1\.0\.0-rc\.3, .* stop all nodes, .* take a backup first/;
+  const makeOld = ({ node }: Member) => Object.assign(node.hello, { featureLevelMax: 7 });
 
   test("is rejected as a follower, which is logged once and shown in the status", async () => {
     const group = new Mixed();
@@ -140,15 +140,15 @@ describe("a release before 1.0.0-rc.2", () => {
   });
 });
 
-describe("a group at level 6", () => {
-  const ADVICE = /is at feature level 6, .* stop all nodes/;
+describe("a group at level 7", () => {
+  const ADVICE = /is still at feature level 7 or lower, .* stop all nodes/;
 
   async function stoppedGroup() {
     const group = new Mixed();
     for (const member of group.members) group.restart(member, "old");
     await group.clock.advance(5_000);
     await group.outcome(group.write("key", "1"));
-    for (const member of group.members) group.lowerToLevel6(member);
+    for (const member of group.members) group.lowerToLevel7(member);
     return group;
   }
 
@@ -158,7 +158,7 @@ describe("a group at level 6", () => {
       group.restart(member, member === group.leader ? "new" : "old");
     await group.clock.advance(20_000);
     expect(group.leader.node.group.role).toBe("candidate");
-    expect(group.members.map(({ node }) => node.builds.level.known)).toEqual([6, 6, 6]);
+    expect(group.members.map(({ node }) => node.builds.level.known)).toEqual([0, 0, 0]);
     expect(group.rejections).toEqual([
       expect.stringMatching(ADVICE),
       expect.stringMatching(ADVICE),
@@ -170,22 +170,49 @@ describe("a group at level 6", () => {
 
   test("is rejected by a follower whose leader says that it stays there", async () => {
     const group = new Mixed();
-    group.sentLevel = 6;
+    group.sentLevel = 7;
     for (const member of group.members) member.start();
     await group.clock.advance(20_000);
     expect(group.followers.map(({ node }) => node.group.empty)).toEqual([true, true]);
-    expect(group.lines.filter((line) => line.startsWith("follower.lost")).length).toBeLessThan(8);
+    expect(group.lines.filter((line) => line.startsWith("follower.lost")).length).toBeLessThan(10);
     expect(group.rejections).toEqual([
       expect.stringMatching(ADVICE),
       expect.stringMatching(ADVICE),
     ]);
+    expect(group.follower(0).service.readiness()).toMatchObject({
+      reason: expect.stringMatching(ADVICE),
+    });
+    expect(group.lines).toContainEqual(
+      expect.stringMatching(/^follower.lost refused: .* still at/),
+    );
   });
 
-  test("does not include a member that only missed the rise to 7", async () => {
+  test("is followed as soon as it rises, as a new group does with its last member", async () => {
+    const group = new Mixed();
+    group.sentLevel = 7;
+    for (const member of [group.leader, group.follower(0)]) member.start();
+    await group.untilHolds(() => group.rejections.length > 0);
+    group.sentLevel = undefined;
+    group.follower(1).start();
+    await group.clock.advance(1_000);
+    expect([group.synced, group.levels]).toEqual([2, [NEXT, NEXT, NEXT]]);
+  });
+
+  test("is not raised through an empty member", async () => {
+    const group = await stoppedGroup();
+    group.disks.lose(group.follower(0).settings.nodeId);
+    group.restart(group.follower(0), "old");
+    group.restart(group.leader, "new");
+    await group.clock.advance(20_000);
+    expect(group.follower(0).node.builds.level.known).toBe(0);
+    expect(group.rejections).toEqual([expect.stringMatching(ADVICE)]);
+  });
+
+  test("does not include a member that only missed the rise to 8", async () => {
     const group = new Mixed();
     for (const member of group.members) group.restart(member, "old");
     await group.clock.advance(5_000);
-    group.lowerToLevel6(group.follower(0));
+    group.lowerToLevel7(group.follower(0));
     group.restart(group.follower(0), "old");
     group.restart(group.leader, "new");
     await group.clock.advance(5_000);
@@ -314,15 +341,17 @@ test("workers get it from their controller, and keep it without one", async () =
   }
 });
 
-test("a worker refuses the map of a controller at level 6", async () => {
+test("a worker refuses the map of a controller at level 7", async () => {
   const cluster = await startPartitioned({ workers: 3 });
   const { controller } = cluster;
   const heartbeat = controller.heartbeat.bind(controller);
-  controller.heartbeat = async (sent) => ({ ...(await heartbeat(sent)), featureLevel: 6 });
+  controller.heartbeat = async (sent) => ({ ...(await heartbeat(sent)), featureLevel: 7 });
   await cluster.clock.advance(5_000);
   expect(cluster.workers[0]?.worker.heartbeats.contact).toEqual({
     state: "refused",
-    reason: expect.stringMatching(/^The cluster is at feature level 6, .* stop all nodes/),
+    reason: expect.stringMatching(
+      /^The cluster is still at feature level 7 or lower, .* stop all nodes/,
+    ),
   });
 });
 

@@ -270,8 +270,8 @@ describe("a node keeps its data", () => {
 
   test("if its release is too old", async () => {
     const world = await afterRemoval();
-    Object.assign(world.old.node.hello, { protocolRevision: 1 });
-    expect(await refusalOf(world, world.old)).toContain("runs a release before 1.0.0-rc.2");
+    Object.assign(world.old.node.hello, { featureLevelMax: 7 });
+    expect(await refusalOf(world, world.old)).toContain("runs a release before 1.0.0-rc.3");
   });
 
   test("if it is added under another name than its address", async () => {

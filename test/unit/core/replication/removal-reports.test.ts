@@ -266,7 +266,7 @@ describe("with AUTO_JOIN, a removed node", () => {
     expect(kindOf(away)).toBe("member");
   });
 
-  test("is refused by the leader if it asks all the same, as under the last release", async () => {
+  test("is refused by the leader if it asks all the same", async () => {
     const world = await afterForce();
     const { group, survivor, old } = world;
     await world.startOld();

@@ -72,7 +72,7 @@ describe("the file", () => {
   });
 });
 
-test("a file has the version of 1.0.0-rc.2 until feature level 8, and keeps its records", () => {
+test("a file has the version of 1.0.0-rc.3 until feature level 9, and keeps its records", () => {
   const directory = newDirectory();
   const versionAfter = (...changes: RecordChange[]) => {
     const store = open(directory);
@@ -80,10 +80,10 @@ test("a file has the version of 1.0.0-rc.2 until feature level 8, and keeps its 
     store.close();
     return query(directory, "PRAGMA user_version")[0];
   };
-  expect([versionAfter(), versionAfter(worker("w1", 0), levelRecord(7))]).toEqual([9, 9]);
+  expect([versionAfter(), versionAfter(worker("w1", 0), levelRecord(8))]).toEqual([10, 10]);
   query(directory, "PRAGMA user_version = 1");
-  expect(versionAfter(worker("w2", 1))).toBe(9);
-  expect([versionAfter(levelRecord(8)), versionAfter(worker("w3", 2))]).toEqual([10, 10]);
+  expect(versionAfter(worker("w2", 1))).toBe(10);
+  expect([versionAfter(levelRecord(9)), versionAfter(worker("w3", 2))]).toEqual([11, 11]);
   expect(keptIn(directory)).toHaveLength(4);
 });
 

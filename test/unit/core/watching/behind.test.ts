@@ -21,7 +21,7 @@ test("a watcher that is ahead of this node waits, then gets only new changes", a
   expect(await watch.next()).toEqual([{ type: "catching-up" }]);
   const next = watch.next();
   take(2);
-  expect(await next).toEqual([{ type: "caught-up", token: "life.2" }]);
+  expect(await next).toEqual([{ type: "caught-up", token: "life.2.1000000" }]);
   take(3);
   expect(await watch.next()).toMatchObject([{ type: "changes", entries: [{ key: "k3" }] }]);
   watch.close();

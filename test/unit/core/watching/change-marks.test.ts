@@ -100,18 +100,6 @@ test.each([-60_000, 60_000])("a reader resumes at a new leader %d ms ahead", asy
   expectRising(reader);
 });
 
-test("a position names its epoch at the feature level of an earlier release too", async () => {
-  const group = await startFollowed({ featureLevelMax: 7 });
-  await group.ask("SET a 1");
-  const earlier = await group.follow();
-  expect(earlier.marks[0]?.position).toMatch(/^\w+\.\d+\.[\da-f]+$/);
-  const successor = group.follower(0);
-  group.leader.stop();
-  await group.outcome(successor.service.promote({ force: false }));
-  await group.untilHolds(() => successor.service.readiness().ready);
-  expect((await group.follow({ earlier, member: successor })).resets).toBe(1);
-});
-
 test("a forced election that loses a marked write begins a new base", async () => {
   const group = await startFollowed();
   await group.ask("SET kept 1");

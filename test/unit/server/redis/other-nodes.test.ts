@@ -139,20 +139,15 @@ describe("a subscriber is disconnected", () => {
     expect(closed()).toEqual([true, true]);
   });
 
-  test.each(["is replaced", "stays silent"])("if a link from 1.0.0-rc.2 %s", async (how) => {
+  test("if a node dies while it publishes, although none of its statuses has arrived", async () => {
     const { a, b, pass } = await pubsubGroup();
     a.peers.tellEach = () => {};
     const subscriber = b.subscribe("news");
     a.publish("news");
-    await pass(60_000);
-    a.publish("news");
-    await pass(1_000);
-    expect(subscriber).toMatchObject({ messages: 2, isClosed: false });
-    a.forgetLinks();
-    a.publish("news");
-    await pass(15_000);
-    if (how === "is replaced") a.publish("news");
-    await pass(how === "is replaced" ? 1_000 : 30_000);
+    await pass(500);
+    expect(subscriber).toMatchObject({ messages: 1, isClosed: false });
+    a.kill();
+    await pass(RETURN_CHECKS * 1_000 + 50);
     expect(subscriber.isClosed).toBe(true);
   });
 });

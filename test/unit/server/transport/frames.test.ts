@@ -75,28 +75,28 @@ describe("hello", () => {
   }
 
   test.each([
-    ["1f~R2~L7~4~2", {}],
+    ["1f~R2~L8~4~2", {}],
     [
-      "calls~1f~B123~Cab~D~R2~L7~4~2",
+      "calls~1f~B123~Cab~D~R2~L8~4~2",
       { purpose: "calls", build: "123", clusterId: "ab", hasDisk: true },
     ],
-    ["topics~1f~B123~R2~L7~4~2", { purpose: "topics", build: "123" }],
-    ["1f~D~J~R2~L7~4~2", { asksToJoin: true, hasDisk: true }],
-  ] as const)("has the bytes of release 1.0.0-rc.2: %s", (marked, facts) => {
-    const hello = helloOf("n", { instance: "1f", featureLevelMax: 7, ...facts });
+    ["topics~1f~B123~R2~L8~4~2", { purpose: "topics", build: "123" }],
+    ["1f~D~J~R2~L8~4~2", { asksToJoin: true, hasDisk: true }],
+  ] as const)("has the bytes of release 1.0.0-rc.3: %s", (marked, facts) => {
+    const hello = helloOf("n", { instance: "1f", featureLevelMax: 8, ...facts });
     expect(encode(hello)).toEqual(releasedFrame(marked));
     expect(decodeFrame(releasedFrame(marked))).toEqual(hello);
   });
 
   test.each([
-    ["1f", 0, 0],
-    ["1f~2", 0, 0],
-    ["1f~4~2", 0, 0],
-    ["1f~L6~4~2", 6, 0],
-    ["1f~R1~L7~4~2", 7, 1],
-    ["checking~1f~R2~L7~4~2", 7, 2],
-  ])("shows the release that sent %s", (marked, featureLevelMax, protocolRevision) => {
-    const hello = helloOf("n", { instance: "1f", featureLevelMax, protocolRevision });
+    ["1f", 0],
+    ["1f~2", 0],
+    ["1f~4~2", 0],
+    ["1f~L6~4~2", 6],
+    ["1f~R1~L7~4~2", 7],
+    ["1f~R2~L7~4~2", 7],
+  ])("shows the release that sent %s", (marked, featureLevelMax) => {
+    const hello = helloOf("n", { instance: "1f", featureLevelMax });
     expect(decodeFrame(releasedFrame(marked))).toEqual(hello);
   });
 

@@ -13,8 +13,6 @@ import type { Found } from "../../session/keyspace.ts";
 
 /** The options after the command's name in a flush call. */
 export const FLUSH_OPTIONS = {
-  /** Asks for the deleted keys. Only a node of 1.0.0-rc.2 does so, for a listing in its MULTI. */
-  withKeys: "WITHKEYS",
   /**
    * Allows a flush mark, which hides the keys until a background sweep has deleted them. Two limits
    * follow, up to which the keys are deleted at once, without a mark. The first applies if the
@@ -48,14 +46,12 @@ export function evaluateFlush(args: Args, session: Session, view: View): Reply {
     if (!flush(view, prefixes, Number(isEarly ? earlyKeysMax : keysMax))) return "";
     return isEarly ? HIDDEN : SWEEPING;
   }
-  const deleted: string[] = [];
-  const found = option === FLUSH_OPTIONS.withKeys ? (key: string) => deleted.push(key) : undefined;
   try {
-    for (const prefix of prefixes) view.deleteAll(prefix, found);
+    for (const prefix of prefixes) view.deleteAll(prefix);
   } catch (error) {
     throw error instanceof KvError && error.code === "too_large" ? tooLarge() : error;
   }
-  return JSON.stringify(deleted);
+  return "";
 }
 
 /** Replaces the limit's own error, whose advice to split the request does not fit a flush. */

@@ -10,8 +10,8 @@ import type { Client, NodeCommand, Plan } from "../../session/client.ts";
 import { callBy, planOfCall } from "../toolkit/plans.ts";
 
 /**
- * The script that carries a listing, which also gives the listing a script's time budget. Only a
- * leader of 1.0.0-rc.2 runs this source. Later ones know its SHA-1, and call the command directly.
+ * The script that carries a listing, which also gives the listing a script's time budget. No leader
+ * runs this source: each knows its SHA-1, which must not change, and calls the command directly.
  */
 export const LISTING_SCRIPT = scriptOf("return redis.pcall(unpack(ARGV)) -- a listing in MULTI");
 

@@ -176,16 +176,6 @@ test("a leader that is cut off with one follower gives it no barrier", async () 
   expect(seen.freshness).toBe("behind");
 });
 
-test("beside nodes of an earlier release, no read relies on a lease or a barrier", async () => {
-  const group = await startGroup({ writeQuorum: 1, featureLevelMax: 7 });
-  for (let turn = 0; turn < 3; turn++) {
-    const reads = [read(group.leader, "a"), read(group.follower(0), "a")];
-    expect(reads).toEqual([{}, {}]);
-    await group.clock.advance(MOMENT_MS);
-    expect(reads.map(({ freshness }) => freshness)).toEqual(["fresh", "behind"]);
-  }
-});
-
 test.each<[string, boolean, (group: MemoryCluster) => unknown]>([
   ["has crashed", true, (group) => group.leader.stop()],
   ["votes", false, () => {}],

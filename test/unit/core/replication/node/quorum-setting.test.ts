@@ -207,12 +207,6 @@ describe("a pending change", () => {
     expect((await leadAfter(events, MANUAL)).quorum()).toBe(0);
   });
 
-  test("is canceled by any quorum entry at feature level 7", async () => {
-    const { quorum, warnings } = await leadAfter(temporary, { ...MANUAL, featureLevelMax: 7 });
-    expect(quorum()).toBe(1);
-    expect(warnings("settings.differ").at(-1)).toContain("run kvnode quorum 0");
-  });
-
   test("is canceled when the leader restarts with the old value again", async () => {
     const { group, restart, promote, settle, quorum } = await start(MANUAL);
     group.follower(1).stop();
