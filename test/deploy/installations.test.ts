@@ -71,7 +71,8 @@ describe.skipIf(!HAS_KUBERNETES || !useReleases([PREVIOUS]))("an installation", 
 
   test("of the last release is told to add credentials, and then upgrades pod by pod", async () => {
     const released = await Bun.$`git show ${RELEASES[PREVIOUS]}:${FILE}`.text();
-    await plane.kubectl(["apply", "-f", "-"], released.replace("image: kvnode", "$&:previous"));
+    const open = released.replace(/^ +- \{ name: REQUIREPASS, .*\n/m, "");
+    await plane.kubectl(["apply", "-f", "-"], open.replace("image: kvnode", "$&:previous"));
     await kubelet.run(["deploy/kubernetes/rollout.sh"]);
     const [addPeerSecret = [], createPassword = [], requirePassword = []] = commandsUnder(
       "Add the secret to a running installation",

@@ -14,7 +14,10 @@ import { checkRestored, expectConsumable } from "./samples.ts";
 import { withErrors } from "./stages.ts";
 
 /** Each push has one release for each backup format. Release 0.1 has neither command. */
-const VERSIONS = byTier<Version[]>({ all: ["0.2", "0.4", "0.6", PREVIOUS], long: since("0.2") });
+const VERSIONS = byTier<Version[]>({
+  all: ["0.2", "0.4", "0.6", "1.0.0-rc.2", PREVIOUS],
+  long: since("0.2"),
+});
 
 /** A table has no collections, so these values have a prefix of their own. */
 const CELLS = ['a "quoted", text\n', "=1+1", "007", "tab\tand é", "", 1.5, { list: [1, null] }];

@@ -74,6 +74,7 @@ const HISTORIES = byTier<[Release[], NodeJS.Signals][]>({
   long: [
     [["0.9"], "SIGTERM"],
     [["0.9"], "SIGKILL"],
+    [["0.9", "1.0.0-rc.2"], "SIGKILL"],
     [["0.9", PREVIOUS], "SIGKILL"],
   ],
 });

@@ -15,7 +15,13 @@ async function ask({ redisPort }: Place, line: string): Promise<string> {
   return await wire.ask(line);
 }
 
-test.if(useReleases([PREVIOUS]))("an upgraded replica redirects to an older owner", async () => {
+const movedTo = ({ redisPort }: Place) => `-MOVED 15495 127.0.0.1:${redisPort}\r\n`;
+
+async function untilMoved(replica: Place, owner: Place): Promise<void> {
+  await waitUntil(async () => (await ask(replica, "GET a")) === movedTo(owner), { what: "MOVED" });
+}
+
+test.if(useReleases([PREVIOUS]))("each release redirects to an owner of the other", async () => {
   const fleet = groupOf("in memory", { WRITE_QUORUM: "1", REDIS_DISCOVERY: "cluster" });
   const owner = fleet.writable[0] as Place;
   const [upgraded, older] = fleet.without(owner).places as [Place, Place];
@@ -23,11 +29,13 @@ test.if(useReleases([PREVIOUS]))("an upgraded replica redirects to an older owne
     fleet.start(place, commandOf(place === upgraded ? "this build" : PREVIOUS));
   }
   for (const { url } of fleet.places) await untilStatus(200, "GET", `${url}/ready`);
-  const moved = `-MOVED 15495 127.0.0.1:${owner.redisPort}\r\n`;
-  await waitUntil(async () => (await ask(upgraded, "GET a")) === moved, { what: "MOVED" });
-  expect([await ask(upgraded, "INCR a"), await ask(older, "INCR a")]).toEqual([moved, ":1\r\n"]);
+  for (const replica of [upgraded, older]) await untilMoved(replica, owner);
+  const moved = movedTo(owner);
+  expect([await ask(upgraded, "INCR a"), await ask(older, "INCR a")]).toEqual([moved, moved]);
+  expect(await ask(owner, "INCR a")).toBe(":1\r\n");
 
   expect((await call("POST", `${upgraded.url}/admin/promote`, {})).status).toBe(200);
-  expect([await ask(upgraded, "INCR a"), await ask(older, "INCR a")]).toEqual([":2\r\n", ":3\r\n"]);
+  expect(await ask(upgraded, "INCR a")).toBe(":2\r\n");
+  await untilMoved(older, upgraded);
   expect(await ask(upgraded, "ROLE")).toContain(bulk("master"));
 });

@@ -17,7 +17,7 @@ import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
 import { commandOf, PREVIOUS, useReleases } from "./releases.ts";
 
 const newDirectory = temporaryDirectories();
-const isAvailable = useReleases(["0.1", "0.2", PREVIOUS]);
+const isAvailable = useReleases(["0.1", "0.2", "1.0.0-rc.2", PREVIOUS]);
 
 async function startSingle(command: readonly string[]) {
   const env = { NODE_ID: "single", HOST: "127.0.0.1", PORT: `${freePort()}`, WRITE_QUORUM: "0" };
@@ -29,7 +29,7 @@ async function startSingle(command: readonly string[]) {
 
 describe.if(isAvailable)("a node that lacks a request", () => {
   test.each<[Version, string[]]>([
-    ["0.1", ["put a 2 --if-absent", "put a 2 --ttl 1h", "delete a --if-version 9.9", "backup -"]],
+    ["0.1", ["put a 2 --ttl 1h", "backup -"]],
     ["0.2", ["put a 2 --db 1", "delete --all --yes", "backup - --stale", "check", "member list"]],
   ])("is refused in release %s, and keeps its data", async (version, lines) => {
     const node = await startSingle(commandOf(version));
@@ -83,8 +83,10 @@ test.if(isAvailable)(
   },
 );
 
-test.if(isAvailable)("top says that a node of the previous release needs an upgrade", async () => {
-  const node = await startSingle(commandOf(PREVIOUS));
-  const { code, stderr } = await runKvnode(["top", "--node", node.url]);
-  expect([code, stderr]).toEqual([EXIT.no, expect.stringContaining("without kvnode top")]);
+test.if(isAvailable)("top and an archive say that a node of 1.0.0-rc.2 is too old", async () => {
+  const { url } = await startSingle(commandOf("1.0.0-rc.2"));
+  for (const args of [["top"], ["backup", "--follow", newDirectory()]]) {
+    const { code, stderr } = await runKvnode([...args, "--node", url]);
+    expect([code, stderr]).toEqual([EXIT.no, expect.stringContaining("runs a release before")]);
+  }
 });

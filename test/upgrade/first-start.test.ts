@@ -35,6 +35,7 @@ const inCluster = (version: Version, id: string): Case => {
 const SINGLES = [...VERSIONS.map(single), ...since("0.8").map(server)];
 const OTHERS: Case[] = [
   ["a leader", "0.1", "leader", () => fleetFor("group", "0.1")],
+  ["a member", "1.0.0-rc.2", "node1", () => fleetFor("group", "1.0.0-rc.2")],
   ["a member", PREVIOUS, "node1", () => fleetFor("group", PREVIOUS)],
   inCluster("0.2", "w1"),
   inCluster("0.2", "controller"),
@@ -113,7 +114,7 @@ describe.if(isAvailable && canTrace)("a kill at each step of the first start los
 });
 
 describe.if(isAvailable && hasPrivateVolumes())("a full disk at the first start", () => {
-  test.each(byTier({ all: [single("0.2"), server(PREVIOUS)], long: SINGLES }))(
+  test.each(byTier({ all: [single("0.2"), server("1.0.0-rc.2")], long: SINGLES }))(
     "of %s of %s loses nothing, and the next start completes the migration",
     async (_, version, id, fleetOf) => {
       using volume = await PrivateVolume.mount({ bytes: 256 * 1024 ** 2 });

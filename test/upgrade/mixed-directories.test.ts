@@ -27,6 +27,7 @@ describe.if(isAvailable)("directories of different releases open whole", () => {
     ["0.8", "0.9"],
     ["0.9", "1.0.0-rc.1"],
     ["1.0.0-rc.1", "1.0.0-rc.2"],
+    ["1.0.0-rc.2", "1.0.0-rc.3"],
   ];
   const cases = KINDS.flatMap((kind) => pairs.map((pair) => [kind, ...pair] as const));
 

@@ -1,6 +1,5 @@
 /** This build meets running nodes that are too old for a rolling upgrade. */
 import { describe, expect, test } from "bun:test";
-import type { ControllerStatus } from "#core/contracts/api/status.ts";
 import type { Version } from "../../bench/guard/releases.ts";
 import { times } from "../redis/wire.ts";
 import { call } from "../support/http/call.ts";
@@ -9,7 +8,14 @@ import { KVNODE_COMMAND, runKvnode } from "../support/processes/kvnode-process.t
 import { byTier, LONG_SUITE } from "../support/runner/tier.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
 import { Contents, FILLER } from "./contents.ts";
-import { fleetFor, type Kind, newDirectory, PARTITIONS, useFleets } from "./deployments.ts";
+import {
+  fleetFor,
+  type Kind,
+  newDirectory,
+  PARTITIONS,
+  UPGRADE_MS,
+  useFleets,
+} from "./deployments.ts";
 import type { Fleet, Place } from "./fleet.ts";
 import { commandOf, LEVELS, PREVIOUS, useReleases, VERSIONS } from "./releases.ts";
 import { promote } from "./rolling-upgrade.ts";
@@ -17,7 +23,9 @@ import { promote } from "./rolling-upgrade.ts";
 type Case = [Kind, Version];
 
 const ADVICE = /stop all nodes, upgrade them all/;
-const AT_LEVEL_6 = /is at feature level 6.*stop all nodes, upgrade them all/;
+const AT_LEVEL_7 = /is still at feature level 7 or lower.*stop all nodes, upgrade them all/;
+/** The newest release that holds a group at level 7. */
+const LEVEL_7 = "1.0.0-rc.2";
 const OLDER = VERSIONS.slice(0, -1);
 const KINDS = ["group", "cluster"] as const;
 const EVERY_CASE = KINDS.flatMap((kind) => OLDER.map((version): Case => [kind, version]));
@@ -67,13 +75,35 @@ async function firstFollowerOf(fleet: Fleet): Promise<Place> {
   return fleet.without(await fleet.leader()).places[0] as Place;
 }
 
+/** In a cluster, `leader` stands for the controller, and `follower` for a worker. */
+type First = "leader" | "follower";
+
+/** Upgrades one node of the last release in vain, while an older member holds the level at 7. */
+async function upgradeAtLevel7(kind: Kind, first: First) {
+  const fleet = fleetFor(kind, LEVEL_7);
+  const contents = await Contents.writtenBy(LEVEL_7, fleet);
+  await fleet.killAll();
+  const oldest = fleet.replicas.at(-1) as Place;
+  const others = fleet.without(oldest);
+  await others.startAll(commandOf(PREVIOUS));
+  fleet.start(oldest, commandOf(LEVEL_7));
+  await contents.add(fleet, LEVEL_7);
+  const upgraded = first === "leader" ? await others.leader() : await firstFollowerOf(others);
+  await upgradeInVain(fleet, upgraded, first === "leader" ? ADVICE : AT_LEVEL_7);
+  // A higher level would lock out the oldest member.
+  const rest = fleet.without(upgraded);
+  if (kind === "group") await contents.add(rest, LEVEL_7);
+  await rest.untilLevel(LEVELS[LEVEL_7]);
+  return { fleet, contents, oldest, upgraded };
+}
+
 const isAvailable = useReleases(VERSIONS);
 
 describe.if(isAvailable)("a rolling upgrade is refused with advice that loses nothing", () => {
   const chosen: Case[] = [
-    ["group", "1.0.0-rc.1"],
+    ["group", LEVEL_7],
     ["group", "0.1"],
-    ["cluster", "0.9"],
+    ["cluster", LEVEL_7],
   ];
 
   test.each(byTier({ all: chosen, long: EVERY_CASE }))("in a %s of %s", async (kind, version) => {
@@ -83,21 +113,33 @@ describe.if(isAvailable)("a rolling upgrade is refused with advice that loses no
     expect(await followAdvice(fleet, contents)).toBeGreaterThan(0);
   });
 
-  test.each(byTier<Kind[]>({ all: ["group"], long: [...KINDS] }))(
-    "in a %s of the last release that is still at level 6",
-    async (kind) => {
-      const fleet = fleetFor(kind, "0.8");
-      const contents = await Contents.writtenBy("0.8", fleet);
-      await fleet.killAll();
-      // One member of 0.8 holds the level.
-      const oldest = fleet.replicas.at(-1) as Place;
-      const others = fleet.without(oldest);
-      await others.startAll(commandOf(PREVIOUS));
-      fleet.start(oldest, commandOf("0.8"));
-      await contents.add(fleet, "0.8");
-      await upgradeInVain(fleet, await firstFollowerOf(others), AT_LEVEL_6);
+  const atLevel7: [Kind, First][] = [
+    ["group", "follower"],
+    ["cluster", "follower"],
+    ["group", "leader"],
+    ["cluster", "leader"],
+  ];
+
+  test.each(byTier({ all: atLevel7.slice(0, 2), long: atLevel7 }))(
+    "in a %s of the last release that is still at level 7, at its %s",
+    async (kind, first) => {
+      const { fleet, contents } = await upgradeAtLevel7(kind, first);
       expect(await followAdvice(fleet, contents)).toBeGreaterThan(0);
     },
+  );
+
+  test.each(byTier<Kind[]>({ all: ["group"], long: [...KINDS] }))(
+    "in a %s at level 7, whose upgraded node goes back until the level has risen",
+    async (kind) => {
+      const { fleet, contents, oldest, upgraded } = await upgradeAtLevel7(kind, "follower");
+      await fleet.restart(upgraded, commandOf(PREVIOUS), { waits: false });
+      await fleet.restart(oldest, commandOf(PREVIOUS));
+      await fleet.untilLevel(LEVELS[PREVIOUS]);
+      for (const place of fleet.places) await fleet.restart(place, KVNODE_COMMAND);
+      await fleet.untilUpgraded();
+      await contents.check(fleet);
+    },
+    UPGRADE_MS,
   );
 
   // Release 0.1 has no failover.
@@ -118,8 +160,7 @@ describe.if(isAvailable)("a rolling upgrade is refused with advice that loses no
     },
   );
 
-  // Workers of 0.9 and later send the same heartbeats as those of the last release.
-  test.if(LONG_SUITE).each(OLDER.filter((version) => LEVELS[version] < LEVELS[PREVIOUS]))(
+  test.if(LONG_SUITE).each(OLDER)(
     "in a cluster of %s whose controller goes first",
     async (version) => {
       const fleet = fleetFor("cluster", version);
@@ -129,12 +170,6 @@ describe.if(isAvailable)("a rolling upgrade is refused with advice that loses no
     },
   );
 });
-
-function isOnlyCatchingUp({ partitions }: ControllerStatus, worker: Place): boolean {
-  const copies = partitions.flatMap(({ members }) => members).filter(({ id }) => id === worker.id);
-  const states = copies.map(({ state }) => state);
-  return states.includes("catching up") && !states.includes("synced");
-}
 
 describe.if(isAvailable)("an old node that returns to the upgraded ones", () => {
   const cases = byTier<Case[]>({ all: [["group", "0.7"]], long: EVERY_CASE });
@@ -162,12 +197,6 @@ describe.if(isAvailable)("an old node that returns to the upgraded ones", () => 
         expect(body.existed).toBe(true);
       } else expect(status).not.toBe(200);
       expect(await epochOf()).toBe(epoch);
-      if (kind === "cluster" && LEVELS[version] === LEVELS[PREVIOUS]) {
-        // The controller takes this for a worker of the last release. Its links are refused, so it
-        // never catches up, and the cluster can't settle while it runs.
-        await untilBody(`${url}/status`, (status) => isOnlyCatchingUp(status, late));
-        await fleet.end(late, "SIGKILL");
-      }
       await contents.check(others);
       await contents.add(others, PREVIOUS);
       await fleet.end(late, "SIGKILL");

@@ -1,7 +1,6 @@
 /** One rolling upgrade under load, with a downgrade on the way and another that comes too late. */
 import { expect } from "bun:test";
 import { FEATURE_LEVEL_MAX } from "#core/contracts/protocol/protocol.ts";
-import { replaceDirectory } from "../process/members/volumes.ts";
 import { Wire } from "../redis/wire.ts";
 import { untilStatus } from "../support/http/until-answer.ts";
 import { byTier, LONG_SUITE } from "../support/runner/tier.ts";
@@ -9,7 +8,6 @@ import { newDirectory } from "./deployments.ts";
 import type { Fleet, Place } from "./fleet.ts";
 import { commandOf, LEVELS, PREVIOUS, type Release } from "./releases.ts";
 import { type Endpoint, SAMPLES } from "./samples.ts";
-import { checkTimedHashes, storeTimedHash } from "./timed-hashes.ts";
 import { httpWrite, Journal, largeWrite, redisWrite, scriptWrite, Writer } from "./writer.ts";
 
 /** `leader` stands for the controller in a partitioned cluster. */
@@ -27,8 +25,6 @@ export class RollingUpgrade {
   readonly #hasFailover: boolean;
   /** The names of the samples that have been stored. */
   readonly #samples: string[] = [];
-  /** The keys of the hashes that have been stored. */
-  readonly #hashes: string[] = [];
   readonly #journal = new Journal("journal");
   #writers: Writer[] = [];
   /** The script that was loaded before the upgrade. */
@@ -98,13 +94,7 @@ export class RollingUpgrade {
     // A leader is ready with a bare quorum, which stopping the next node would take away.
     await this.#fleet.entry();
     await this.#takeAway(place);
-    const restart = async () => {
-      await this.#fleet.end(place);
-      // Until the level rises, only a controller's directory stays readable by the last release.
-      const hasReplicasOnDisk = "DATA_DIR" in place.env && place.id !== "controller";
-      if (release === PREVIOUS && hasReplicasOnDisk) replaceDirectory(place);
-      await this.#fleet.restart(place, commandOf(release), { waits: false });
-    };
+    const restart = () => this.#fleet.restart(place, commandOf(release), { waits: false });
     await (stopsWrites ? this.#excuse(restart) : restart());
     this.#away = undefined;
   }
@@ -124,7 +114,6 @@ export class RollingUpgrade {
     await promote(place);
     expect(await this.#fleet.leader()).toBe(place);
     this.#away = undefined;
-    await checkTimedHashes(this.#nodes, this.#hashes);
   }
 
   /**
@@ -133,11 +122,10 @@ export class RollingUpgrade {
    */
   async #useEveryNode(changed: Place): Promise<void> {
     this.#hurryWriters();
-    const round = this.#hashes.length;
+    const round = this.#samples.length;
     await Promise.all(
       this.#nodes.map(async (place, index) => {
         const name = `${place.id}-${round}`;
-        this.#hashes.push(await storeTimedHash(place, name));
         if (!LONG_SUITE && place !== changed) return;
         this.#samples.push(name);
         await SAMPLE.store(this.#writerAt(place), name);
@@ -147,10 +135,7 @@ export class RollingUpgrade {
     );
     await this.#useScript();
     await Promise.all(this.#writers.map((writer) => writer.untilCaughtUp()));
-    await this.#pause(async () => {
-      await this.#fleet.untilEqual();
-      await checkTimedHashes(this.#nodes, this.#hashes);
-    });
+    await this.#pause(() => this.#fleet.untilEqual());
   }
 
   /** Nodes keep scripts only in memory, so one that has restarted must get it from the others. */

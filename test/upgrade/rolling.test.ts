@@ -1,6 +1,5 @@
 /** Rolling upgrades from the last release, under load. */
 import { describe, test } from "bun:test";
-import { join } from "node:path";
 import { FEATURE_LEVEL_MAX } from "#core/contracts/protocol/protocol.ts";
 import { KVNODE_COMMAND } from "../support/processes/kvnode-process.ts";
 import { byTier, LONG_SUITE } from "../support/runner/tier.ts";
@@ -9,14 +8,13 @@ import {
   clusterOf,
   failoverGroupOf,
   groupOf,
-  newDirectory,
   PATIENT_FAILOVER,
   QUICK_HEARTBEATS,
   type Storage,
   UPGRADE_MS,
   useFleets,
 } from "./deployments.ts";
-import type { Place } from "./fleet.ts";
+import type { Fleet } from "./fleet.ts";
 import { commandOf, LEVELS, PREVIOUS, useReleases } from "./releases.ts";
 import { type Order, RollingUpgrade } from "./rolling-upgrade.ts";
 
@@ -54,55 +52,33 @@ describe.if(isAvailable)("a rolling upgrade from the last release, with the way 
   );
 });
 
-describe.if(isAvailable && LONG_SUITE)("a node of the last release without data", () => {
+describe.if(isAvailable)("a node of the last release without data", () => {
   const cluster = () => clusterOf("in memory", QUICK_HEARTBEATS);
   const group = () => groupOf("in memory");
 
-  test.each([
-    ["follower1", group],
-    ["w1", cluster],
+  const cases: [string, () => Fleet][] = [
     ["leader", group],
     ["controller", cluster],
-  ] as const)("starts as %s with new nodes, and holds their level", async (id, fleetOf) => {
-    const fleet = fleetOf();
-    await fleet.startAll((place) => commandOf(place.id === id ? PREVIOUS : "this build"));
-    await fleet.untilLevel(LEVELS[PREVIOUS]);
-    const contents = new Contents();
-    await contents.add(fleet, PREVIOUS);
-    await contents.check(fleet);
-    // This wipes every kind of node but the controller, which has a directory.
-    await fleet.restart(fleet.place(id), commandOf(PREVIOUS));
-    await fleet.untilLevel(LEVELS[PREVIOUS]);
-    await contents.check(fleet);
-    await fleet.restart(fleet.place(id), KVNODE_COMMAND);
-    await fleet.untilLevel(FEATURE_LEVEL_MAX);
-    await contents.check(fleet);
-  });
-});
+    ["follower1", group],
+    ["w1", cluster],
+  ];
 
-// These nodes now get a default directory, which is empty at their first start.
-test.if(isAvailable && LONG_SUITE).each([
-  ["a designated leader", () => groupOf("in memory")],
-  ["automatic failover", () => failoverGroupOf("in memory", PATIENT_FAILOVER)],
-  ["a controller", () => clusterOf("in memory", QUICK_HEARTBEATS)],
-])(
-  "nodes that ran in memory with %s store their data after a rolling upgrade",
-  async (_, fleetOf) => {
-    const fleet = fleetOf();
-    const root = newDirectory();
-    const onDisk = ({ id, env }: Place) => ({ DATA_DIR: env.DATA_DIR ?? join(root, id) });
-    await fleet.startAll(commandOf(PREVIOUS));
-    await fleet.untilLevel(LEVELS[PREVIOUS]);
-    const contents = new Contents();
-    await contents.add(fleet, PREVIOUS);
-    for (const place of fleet.places) {
-      await fleet.restart(place, KVNODE_COMMAND, { env: onDisk(place) });
-      await fleet.entry();
-    }
-    await fleet.killAll();
-    for (const place of fleet.places) fleet.start(place, KVNODE_COMMAND, onDisk(place));
-    await fleet.entry();
-    await contents.check(fleet);
-  },
-  UPGRADE_MS,
-);
+  test.each(byTier({ all: cases.slice(0, 1), long: cases }))(
+    "starts as %s with new nodes, and holds their level",
+    async (id, fleetOf) => {
+      const fleet = fleetOf();
+      await fleet.startAll((place) => commandOf(place.id === id ? PREVIOUS : "this build"));
+      await fleet.untilLevel(LEVELS[PREVIOUS]);
+      const contents = new Contents();
+      await contents.add(fleet, PREVIOUS);
+      await contents.check(fleet);
+      // This wipes every kind of node but the controller, which has a directory.
+      await fleet.restart(fleet.place(id), commandOf(PREVIOUS));
+      await fleet.untilLevel(LEVELS[PREVIOUS]);
+      await contents.check(fleet);
+      await fleet.restart(fleet.place(id), KVNODE_COMMAND);
+      await fleet.untilLevel(FEATURE_LEVEL_MAX);
+      await contents.check(fleet);
+    },
+  );
+});

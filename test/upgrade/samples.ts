@@ -3,6 +3,7 @@ import { expect } from "bun:test";
 import { partitionIn } from "#core/contracts/protocol/placement.ts";
 import type { Version } from "../../bench/guard/releases.ts";
 import { libraryOf, load } from "../redis/function-corpus.ts";
+import { expectAllIn, scanAll } from "../redis/scanning.ts";
 import { bulk, OK, times, Wire } from "../redis/wire.ts";
 import { payloadIn } from "../support/data/dump-payloads.ts";
 import { call } from "../support/http/call.ts";
@@ -415,6 +416,39 @@ const WIDE_PACKED: Sample = {
   },
 };
 
+const TIMED_FIELDS = times(100, (index) => `f${99 - index}`);
+const SCANNED = times(600, (index) => `member${index}`);
+
+/**
+ * Release 1.0.0-rc.3 keeps a hash of over 64 fields packed if one has a TTL, and gives collections
+ * another kind of ID.
+ */
+const TIMED_PACKED: Sample = {
+  async store(at, name) {
+    await WIDE_PACKED.store(at, name);
+    using wire = new Wire(at.redisPort ?? 0);
+    const replies = await wire.oneByOne([
+      ["HSET", keyOf(name, "timed-100"), ...TIMED_FIELDS.flatMap((field) => [field, field])],
+      `HEXPIRE ${keyOf(name, "timed-100")} 36000 FIELDS 1 f0`,
+      ["SADD", keyOf(name, "scanned"), ...SCANNED],
+    ]);
+    expect(replies).toEqual([":100\r\n", "*1\r\n:1\r\n", ":600\r\n"]);
+  },
+  async check(at, name, writer) {
+    await WIDE_PACKED.check(at, name, writer);
+    const [hash, set] = [keyOf(name, "timed-100"), keyOf(name, "scanned")];
+    await untilReplies(at, {
+      [`HVALS ${hash}`]: list(...TIMED_FIELDS),
+      [`SMISMEMBER ${set} member0 member599`]: "*2\r\n:1\r\n:1\r\n",
+    });
+    using wire = new Wire(at.redisPort ?? 0);
+    expect(await wire.ask(`HTTL ${hash} FIELDS 2 f99 f0`)).toMatch(
+      /^\*2\r\n:-1\r\n:3[56]\d{3}\r\n$/,
+    );
+    expectAllIn(await scanAll((cursor) => wire.ask(`SSCAN ${set} ${cursor} COUNT 200`)), SCANNED);
+  },
+};
+
 /** What each release can store. */
 export const SAMPLES: Readonly<Record<Version, Sample>> = {
   "0.1": PLAIN,
@@ -428,6 +462,7 @@ export const SAMPLES: Readonly<Record<Version, Sample>> = {
   "0.9": DUMPS_AND_FLUSHES,
   "1.0.0-rc.1": LARGE_PACKED,
   "1.0.0-rc.2": WIDE_PACKED,
+  "1.0.0-rc.3": TIMED_PACKED,
 };
 
 /** Checks a sample that was restored from a backup, at a node that accepts writes. */

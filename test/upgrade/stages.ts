@@ -54,8 +54,8 @@ export class Stages implements AsyncDisposable {
     }
   }
 
-  /** The fleet has exactly Redis's data, whose times may have shifted by up to `shiftMs`. */
-  async check(fleet: Fleet, { shiftMs = 0 } = {}): Promise<void> {
+  /** The fleet has exactly Redis's data. */
+  async check(fleet: Fleet): Promise<void> {
     const entry = await fleet.entry();
     if (fleet.isPartitioned) await untilReplicated(fleet.replicas);
     const { keys, libraries } = await dumpServer(entry.redisPort, {}, (database) => {
@@ -66,7 +66,7 @@ export class Stages implements AsyncDisposable {
     const when = `after stage ${this.#count - 1}`;
     expect(Object.keys(keys), when).toEqual(Object.keys(expected.keys));
     for (const [name, key] of Object.entries(expected.keys)) {
-      expect(keys[name], `${name}, ${when}`).toEqual(withErrors(key, CLOCK_ERROR_MS + shiftMs));
+      expect(keys[name], `${name}, ${when}`).toEqual(withErrors(key));
     }
     const own = libraries.filter((source) => !source.startsWith(SAMPLE_LIBRARY));
     expect(own, when).toEqual(expected.libraries);

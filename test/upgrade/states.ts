@@ -106,8 +106,8 @@ export const STATES: Readonly<Record<string, State>> = {
     },
   },
 
-  // Releases before 1.0.0-rc.2 pack only 2 KiB, and only 64 members of a sorted set. The backups of
-  // 1.0.0-rc.2 would cut a larger packed hash with a field TTL.
+  // Releases before 1.0.0-rc.2 pack only 2 KiB, and only 64 members of a sorted set. Those before
+  // 1.0.0-rc.3 unpack a larger hash when a field gets a TTL.
   "packed collections of up to 6 KiB, which the next stage changes in one way each": {
     enter({ number, write }) {
       const padded = (size: number, length: number) =>

@@ -90,7 +90,7 @@ describe.if(isAvailable)("the directories of", () => {
     },
   );
 
-  test.if(HAS_ETCD).each(casesOf(["0.8", "SIGKILL"]))(
+  test.if(HAS_ETCD).each(casesOf(["0.8", "SIGKILL"], [PREVIOUS, "SIGTERM"]))(
     "a cluster of %s open whole after %s, with its state in etcd",
     async (version, signal) => {
       await using etcd = await startEtcd(newDirectory());

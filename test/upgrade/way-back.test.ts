@@ -1,4 +1,4 @@
-/** The last release reads this build's backups and Redis files, but no directory. */
+/** The last release reads this build's backups and Redis files, but no directory of its level. */
 import { Database } from "bun:sqlite";
 import { describe, expect, test } from "bun:test";
 import { copyFileSync, existsSync, readdirSync, readFileSync, renameSync, statSync } from "node:fs";
@@ -52,13 +52,10 @@ describe.if(isAvailable)("the way back to the last release is open", () => {
         const target = singleOf(PATIENT);
         await target.open(commandOf(PREVIOUS));
         const entry = await target.entry();
-        const startedAtMs = performance.now();
         const file = join(newDirectory(), name);
         await runCli("this build", save, file, "--node", source.url);
         await runCli(PREVIOUS, load, file, "--node", entry.url);
-        // That release resumes a restored TTL with the time that was left at the backup.
-        const shiftMs = performance.now() - startedAtMs;
-        await stages.check(target, { shiftMs });
+        await stages.check(target);
         if (save === "backup") await checkRestored(PREVIOUS, entry, "sample");
         await target.killAll();
       };
