@@ -3,6 +3,7 @@ import { existsSync } from "node:fs";
 import { copyFile, mkdir, mkdtemp, open, rename, rm, symlink } from "node:fs/promises";
 import { homedir } from "node:os";
 import { join, resolve } from "node:path";
+import { attempt } from "#base/attempt.ts";
 import { BenchError, EXIT_USAGE } from "../runner/bench-error.ts";
 import { describeTree, isChanged, ROOT } from "../runner/working-tree.ts";
 import { RELEASES, type Version } from "./releases.ts";
@@ -31,9 +32,9 @@ export async function takeOther(options: Wanted, directory: string): Promise<Bui
   return await buildRevision(await revisionOf(options.against), directory);
 }
 
-/** Returns the executable of a release. It is built once for each version of Bun, and then kept. */
+/** Returns the executable of a release. It is built once, and then kept. */
 export async function takeRelease(version: Version): Promise<string> {
-  const cached = join(CACHE, `kvnode-${RELEASES[version]}-bun-${Bun.version}`);
+  const cached = join(CACHE, `kvnode-${RELEASES[version]}`);
   if (existsSync(cached)) return cached;
   await mkdir(CACHE, { recursive: true });
   const directory = await mkdtemp(join(CACHE, "build-"));
@@ -109,7 +110,7 @@ async function buildRevision(revision: string, directory: string): Promise<Build
   try {
     await mustGit(["worktree", "add", "--detach", tree, revision]);
     await installPackages(revision, tree);
-    await build(tree, executable);
+    await build(tree, executable, bunOf(tree));
   } finally {
     await git(["worktree", "remove", "--force", tree]);
   }
@@ -133,9 +134,19 @@ async function packagesOf(tree: string): Promise<unknown> {
   return (await lock.exists()) ? { ...(await lock.json()).packages, "": undefined } : undefined;
 }
 
-async function build(tree: string, executable: string): Promise<void> {
+/**
+ * The Bun that the revision has installed for this machine, or else this one. Another Bun would
+ * hide what a change of the runtime does to speed, hashes and files.
+ */
+function bunOf(tree: string): string {
+  const binaries = new Bun.Glob("node_modules/@oven/bun-*/bin/bun");
+  const runs = (path: string) => attempt(() => Bun.spawnSync([path, "--version"]).success);
+  return [...binaries.scanSync({ cwd: tree, absolute: true })].find(runs) ?? process.execPath;
+}
+
+async function build(tree: string, executable: string, bun = process.execPath): Promise<void> {
   await mkdir(resolve(executable, ".."), { recursive: true });
-  const words = [process.execPath, "scripts/build.ts", "--quiet", "--out", executable];
+  const words = [bun, "scripts/build.ts", "--quiet", "--out", executable];
   const { code, text } = await run(words, tree);
   if (code !== 0 || !existsSync(executable)) {
     throw new BenchError(`The build in ${tree} failed: ${text || `exit code ${code}`}`);
