@@ -1,5 +1,6 @@
 /** `kvnode restore` from pipes, and `--verify`. */
 import { afterAll, expect, test } from "bun:test";
+import { hash } from "node:crypto";
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { gzipSync, zstdCompressSync } from "node:zlib";
@@ -49,11 +50,40 @@ test.each([
   ["zstd without its end", () => unfinishedZstd(plain), "is truncated"],
   ["a wrong number of entries", () => plain.replace('"entries":3', '"entries":1'), "damaged"],
   ["a wrong number of resets", () => plain.replace('"resets":0', '"resets":1'), "damaged"],
+  ["a line that is not JSON", () => plain.replace('{"key":"b"', '{"key":"b'), "damaged"],
+  ["bytes that are not UTF-8", () => Buffer.from(plain.replace("bb", "\xff"), "latin1"), "damaged"],
+  ["a line of an unknown kind", () => withLines('{"value":1,"key":"d"}'), "damaged"],
+  ["a few bytes of another format", () => Buffer.from([0x52, 0xff]), "is not a kvnode backup"],
 ])("a stream with %s writes nothing", async (_, stdin, reason) => {
   const { code, stderr } = await runKvnode(["restore", "-", "--node", url], { stdin: stdin() });
   expect(stderr).toMatch(new RegExp(`^kvnode: The standard input .*${reason}.*\n$`));
   expect([code, await takeKeys()]).toEqual([2, []]);
 });
+
+test.each([
+  ['{"in":"H00000000000","member":{"field":"f"}}', "not a member of a hash"],
+  ['{"in":"L00000000000","member":{"value":"v"}}', '"position" is missing'],
+])("a backup with the line %s writes nothing", async (line, reason) => {
+  const stdin = withLines(line);
+  const { code, stderr } = await runKvnode(["restore", "-", "--node", url], { stdin });
+  expect([code, stderr, await takeKeys()]).toEqual([2, expect.stringContaining(reason), []]);
+});
+
+test("the last line of a key decides, and the key counts once", async () => {
+  const lines = ['{"key":"a"}', '{"key":"b","value":2}', '{"key":"c","value":3,"ends":-1}'];
+  const stdin = withLines(...lines);
+  const { stdout } = await runKvnode(["restore", "-", "--json", "--node", url], { stdin });
+  expect(JSON.parse(stdout)).toEqual({ file: "-", entries: 1, expired: 1 });
+  expect((await call("GET", `${url}/kv/b`)).body.value).toBe(2);
+  expect(await takeKeys()).toEqual(["b"]);
+});
+
+/** The backup with more lines, and with a checksum that covers them. */
+function withLines(...lines: string[]): string {
+  const text = [...plain.split("\n").slice(0, -2), ...lines, ""].join("\n");
+  const end = { moment: 0, entries: 3 + lines.length, resets: 0, sha256: hash("sha256", text) };
+  return `${text}${JSON.stringify(end)}\n`;
+}
 
 /** All of the text decompresses, so only the decoder can notice that a frame is unfinished. */
 function unfinishedZstd(text: string): Buffer {

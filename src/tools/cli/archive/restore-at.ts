@@ -3,13 +3,15 @@ import { UsageError } from "#base/process/exit-code.ts";
 import { kvnode } from "#base/text/terms.ts";
 import { isLibraryLine } from "#core/contracts/api/backup.ts";
 import { count, Progress, printJson, printNote } from "../io/output.ts";
+import { explainTemporary } from "../io/temporary-files.ts";
 import { type ClientOptions, clientOf } from "../options/client-options.ts";
+import { archiveTimes } from "../transfer/backup-format.ts";
 import { applyLibraryLine, type Sources } from "../transfer/libraries.ts";
 import { refuseUnlessEmpty, restoreInto } from "../transfer/restore-into.ts";
 import { SortedBackup } from "../transfer/sorted-backup.ts";
 import { Archive } from "./archive.ts";
 import type { Point } from "./segment.ts";
-import { operationsOf, refuseIncomplete } from "./stored-state.ts";
+import { refuseIncomplete } from "./stored-state.ts";
 import { parseTime, showTime } from "./times.ts";
 
 export async function restoreAt(place: string, time: string | undefined, options: ClientOptions) {
@@ -27,26 +29,12 @@ export async function restoreAt(place: string, time: string | undefined, options
   await refuseUnlessEmpty(client);
   using state = new SortedBackup("all");
   const libraries = await load(archive, point, state);
-  let expired = 0;
-  function* operations(nowMs: number) {
-    const progress = new Progress();
-    let done = 0;
-    try {
-      for (const entry of state.entries()) {
-        let isGone = (entry.value ?? entry.collection) !== undefined;
-        for (const operation of operationsOf(state, entry, Math.max(nowMs, point.mark.at))) {
-          isGone = false;
-          yield operation;
-        }
-        if (isGone) expired += 1;
-        if (++done % 1_000 === 0) progress.showText(`Restoring: ${count(done, "key")} so far.`);
-      }
-    } finally {
-      progress.clear();
-    }
-  }
-  const restored = await restoreInto(client, { libraries, operations, distinct: true });
-  const { written: keys, changedByOthers } = restored;
+  const restored = await restoreInto(client, {
+    state,
+    libraries,
+    times: archiveTimes(point.mark.at),
+  });
+  const { written: keys, expired, changedByOthers } = restored;
   const at = showTime(point.mark.at);
   if (expired > 0) printNote(`Left out ${count(expired, "expired key")}.`);
   if (options.json) printJson({ at, keys, expired, changedByOthers });
@@ -65,9 +53,11 @@ async function load(archive: Archive, point: Point, state: SortedBackup): Promis
       }
       progress.showText(mark ? `Read up to ${showTime(mark.at)}.` : "Reading the archive.");
     }
+    for (const entry of state.entries("collections")) refuseIncomplete(state, entry);
+  } catch (error) {
+    throw explainTemporary(error);
   } finally {
     progress.clear();
   }
-  for (const entry of state.entries("collections")) refuseIncomplete(state, entry);
   return libraries;
 }

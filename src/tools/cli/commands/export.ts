@@ -1,11 +1,11 @@
 /** `kvnode export`: writes keys and values in formats that other programs can read. */
 
-import { SQLiteError } from "bun:sqlite";
 import { type Command, Option } from "commander";
-import { CommandError, UsageError } from "#base/process/exit-code.ts";
+import { UsageError } from "#base/process/exit-code.ts";
 import { kvnode } from "#base/text/terms.ts";
 import type { DatabaseList } from "#core/contracts/api/answers.ts";
 import { count, Progress, printJson, printNote } from "../io/output.ts";
+import { explainTemporary } from "../io/temporary-files.ts";
 import { selectedDatabase } from "../nodes/database.ts";
 import { asFailure } from "../nodes/errors.ts";
 import type { NodeClient } from "../nodes/node-client.ts";
@@ -111,10 +111,7 @@ async function* explainingFullDisk(bytes: AsyncIterable<Uint8Array>): AsyncGener
   try {
     yield* bytes;
   } catch (error) {
-    if (!(error instanceof SQLiteError)) throw error;
-    throw new CommandError(
-      `The export can't be sorted on disk (${error.message}): set TMPDIR to a directory with room.`,
-    );
+    throw explainTemporary(error);
   }
 }
 

@@ -1,5 +1,4 @@
 /** `kvnode history`: lists the versions of a key in an archive. */
-import { SQLiteError } from "bun:sqlite";
 import type { Command } from "commander";
 import { bytesOfKey, keyFromBase64, keyFromBytes } from "#base/encoding/binary-keys.ts";
 import { type CollectionType, describeCollection } from "#base/keyspace/collection-types.ts";
@@ -9,6 +8,7 @@ import { memberToJson } from "#core/entries/collections/member-json.ts";
 import { Archive } from "../archive/archive.ts";
 import { showTime } from "../archive/times.ts";
 import { count, onClosedOutput, printable, printLines } from "../io/output.ts";
+import { explainTemporary } from "../io/temporary-files.ts";
 import { addDatabaseOption, selectedDatabase } from "../nodes/database.ts";
 import {
   addExamples,
@@ -18,7 +18,7 @@ import {
 } from "../options/client-options.ts";
 import type { Ending, EndingMember } from "../transfer/backup-format.ts";
 import { historyOf, type KeyVersion } from "../undo/history.ts";
-import { noRoom, withProgress } from "../undo/progress.ts";
+import { withProgress } from "../undo/progress.ts";
 import { showName } from "../undo/sums.ts";
 
 interface Options extends Pick<KeyOptions, "json" | "keyEncoding"> {
@@ -70,7 +70,7 @@ async function history(place: string, typed: string, options: Options): Promise<
       await printLines(options.json && !process.stdout.isTTY ? lines : lines.map(printable));
     }
   } catch (error) {
-    throw error instanceof SQLiteError ? noRoom(error) : error;
+    throw explainTemporary(error);
   }
   if (problems.size > 0) {
     throw new UsageError(

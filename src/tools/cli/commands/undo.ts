@@ -1,5 +1,4 @@
 /** `kvnode undo`: puts back the keys that changed between two times, unless they changed again. */
-import { SQLiteError } from "bun:sqlite";
 import type { Command } from "commander";
 import { bytesOfKey } from "#base/encoding/binary-keys.ts";
 import { LAST_DATABASE } from "#base/keyspace/databases.ts";
@@ -10,11 +9,12 @@ import { changesAfter } from "../archive/leader-changes.ts";
 import type { Point } from "../archive/segment.ts";
 import { parseTime, showTime } from "../archive/times.ts";
 import { printNote } from "../io/output.ts";
+import { explainTemporary } from "../io/temporary-files.ts";
 import { addClientOptions, type ClientOptions, parseCount } from "../options/client-options.ts";
 import { carryOut } from "../undo/apply.ts";
 import { senderTo, stepsAfter } from "../undo/leader.ts";
 import { Plan } from "../undo/plan.ts";
-import { noRoom, withProgress } from "../undo/progress.ts";
+import { withProgress } from "../undo/progress.ts";
 import { Report } from "../undo/report.ts";
 
 interface UndoOptions extends ClientOptions {
@@ -72,7 +72,7 @@ async function undo(place: string, options: UndoOptions): Promise<void> {
     const send = options.apply ? senderTo(options, (batch) => report.written(batch)) : undefined;
     for await (const advance of carryOut(plan, { steps, send })) await report.add(advance);
   } catch (error) {
-    throw report.failure(error instanceof SQLiteError ? noRoom(error) : error);
+    throw report.failure(explainTemporary(error));
   }
   report.conclude();
 }

@@ -1,6 +1,6 @@
 /** Content that can be read at any offset, and in any order, without being held in memory. */
 import { closeSync, fstatSync, readSync } from "node:fs";
-import { appendTemporary } from "../transfer/backup-source.ts";
+import { appendTemporary } from "../io/temporary-files.ts";
 
 /** Byte offsets. `end` is exclusive. */
 export interface Range {
@@ -46,14 +46,14 @@ export class ByteFile implements Disposable {
       held.push(bytes);
       size += bytes.length;
       if (size <= IN_MEMORY_BYTES_MAX) continue;
-      for (const each of held.splice(0)) fd = await appendTemporary(fd, each);
+      for (const each of held.splice(0)) fd = appendTemporary(fd, each);
     }
     return new ByteFile(fd ?? Buffer.concat(held));
   }
 
   /** A file descriptor with the content, which stays open until `dispose`. */
-  async descriptor(): Promise<number> {
-    this.#fd ??= await appendTemporary(undefined, this.#window);
+  descriptor(): number {
+    this.#fd ??= appendTemporary(undefined, this.#window);
     return this.#fd;
   }
 

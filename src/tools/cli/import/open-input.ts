@@ -44,7 +44,7 @@ export async function openInput(
     if (!isNamed && !isRedis(content.bytes)) {
       return { ...content, path, hasChanged: () => stamp() !== opened };
     }
-    return { redis: extensionOf(path) === "manifest" ? path : await content.bytes.descriptor() };
+    return { redis: extensionOf(path) === "manifest" ? path : content.bytes.descriptor() };
   } catch (error) {
     if (error instanceof WrongFile) throw new UsageError(`${nameOfInput(path)}: ${error.message}`);
     throw error instanceof CommandError ? error : unreadable(path, error);

@@ -1,7 +1,7 @@
 /** Reads and checks a whole CSV, TSV, JSON or JSON Lines file, and keeps its entries. */
-import { SQLiteError } from "bun:sqlite";
-import { CommandError, UsageError } from "#base/process/exit-code.ts";
+import { UsageError } from "#base/process/exit-code.ts";
 import { nameOfInput, unreadable } from "../io/input.ts";
+import { explainTemporary } from "../io/temporary-files.ts";
 import { formatOfName } from "../transfer/formats.ts";
 import type { ByteFile } from "./byte-file.ts";
 import { CheckedEntries } from "./check-entries.ts";
@@ -57,13 +57,7 @@ export async function readFile(
   } catch (error) {
     refuseIfChanged();
     if (error instanceof WrongFile) throw new UsageError(error.in(name, text));
-    if (error instanceof SQLiteError) {
-      const advice = "free some space there, or choose another directory";
-      throw new CommandError(
-        `Can't write to a temporary file in TMPDIR (${error.message}): ${advice}.`,
-      );
-    }
-    throw "syscall" in (error as Error) ? unreadable(path, error) : error;
+    throw "syscall" in (error as Error) ? unreadable(path, error) : explainTemporary(error);
   }
 }
 

@@ -1,17 +1,10 @@
-/**
- * What an import must remember about a file of any size. It is kept in SQLite's temporary tables,
- * whose file is private, is created only if the cache overflows, and disappears with the process.
- */
-import { Database } from "bun:sqlite";
+/** What an import must remember about a file of any size, in a temporary database. */
+import { temporaryDatabase } from "../io/temporary-files.ts";
 
 const SCHEMA = `
-  PRAGMA temp_store = FILE;
-  PRAGMA temp.journal_mode = OFF;
-  PRAGMA temp.cache_size = -16384;
   CREATE TEMP TABLE blocks (items);
   CREATE TEMP TABLE keys (name, scope, place);
-  CREATE TEMP TABLE members (name, scope, place);
-  BEGIN`;
+  CREATE TEMP TABLE members (name, scope, place)`;
 
 /** A list's items move to the disk in blocks of about this size. */
 const BLOCK_BYTES = 64 * 1024;
@@ -35,11 +28,10 @@ type Occurrence = [name: string, scope: number, place: number];
 type Names = "keys" | "members";
 
 export class Scratch implements Disposable {
-  readonly #db = new Database(":memory:");
+  readonly #db = temporaryDatabase(SCHEMA, { cacheMiB: 16 });
   readonly #inserts;
 
   constructor() {
-    this.#db.run(SCHEMA);
     this.#inserts = {
       blocks: this.#db.query("INSERT INTO blocks VALUES (?)"),
       keys: this.#db.query("INSERT INTO keys VALUES (?, ?, ?)"),

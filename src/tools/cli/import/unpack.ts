@@ -76,7 +76,7 @@ const END_RECORDS_BYTES_MAX = 98;
 /** Extracts the only file. Throws WrongFile for an unsuitable archive, and others for damage. */
 async function unzip(archive: ByteFile): Promise<Content> {
   // With decoded names, yauzl refuses absolute paths, which do no harm here.
-  const zip = await fromFdPromise(await archive.descriptor(), { decodeStrings: false });
+  const zip = await fromFdPromise(archive.descriptor(), { decodeStrings: false });
   let member: Entry | undefined;
   let files = 0;
   for await (const entry of zip.eachEntry()) {

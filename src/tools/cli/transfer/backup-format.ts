@@ -3,7 +3,7 @@
 import { createHash } from "node:crypto";
 import { keyIn } from "#base/encoding/binary-keys.ts";
 import { memberTexts } from "#base/encoding/json-text.ts";
-import type { CollectionType } from "#base/keyspace/collection-types.ts";
+import { type CollectionType, hasPositions } from "#base/keyspace/collection-types.ts";
 import { UsageError } from "#base/process/exit-code.ts";
 import { kvnode } from "#base/text/terms.ts";
 import {
@@ -15,6 +15,7 @@ import {
 import { TTL_MS_MAX } from "#core/contracts/requests/transaction.ts";
 import { AFTER_CHUNK } from "#core/entries/collections/member-chunks.ts";
 import type { CollectionMember } from "#core/entries/collections/member-entry.ts";
+import { memberFromJson } from "#core/entries/collections/member-json.ts";
 import { ID_LENGTH, typeOfId } from "#core/entries/collections/metadata.ts";
 import type { HistoryJson } from "#core/entries/collections/stream-history.ts";
 import { parseObject } from "../../client/exchange.ts";
@@ -54,8 +55,8 @@ export interface BackupCollection extends HistoryJson {
 
 export interface BackupMember {
   readonly id: string;
-  /** The member as JSON text. Undefined if the line only removes. */
-  readonly member: string | undefined;
+  /** Undefined if the line only removes. */
+  readonly member: CollectionMember | undefined;
   /**
    * The ID of the part of the collection that holds the member. It starts with a special character,
    * so that it can't collide with a member name.
@@ -88,22 +89,36 @@ export function readBackupEntry(line: string): BackupEntry {
   };
 }
 
+interface MemberLine {
+  readonly in: string;
+  readonly member?: unknown;
+  readonly part?: string;
+  readonly replaces?: string;
+  readonly removed?: string;
+  readonly ends?: number;
+  readonly unixMs?: number;
+}
+
 export function readBackupMember(line: string): BackupMember {
-  const members = memberTexts(line);
-  const removed = members.get("removed");
-  const part = members.get("part") ?? members.get("replaces");
-  const id = JSON.parse(members.get("in") ?? "") as string;
-  const ends = members.get("ends");
-  if (ends !== undefined && typeOfBackupId(id) !== "hash") {
+  const { in: id, member: json, removed, ends, unixMs, ...place }: MemberLine = JSON.parse(line);
+  const type = typeOfBackupId(id);
+  if (ends !== undefined && type !== "hash") {
     throw wrongLine(line, "only the fields of a hash can expire");
   }
+  const member = memberFromJson(type, json);
+  if (member === undefined && json !== undefined) {
+    throw wrongLine(line, `this is not a member of a ${type}`);
+  }
+  if (member?.name === "" && hasPositions(type)) throw wrongLine(line, '"position" is missing');
+  const name = place.part ?? place.replaces;
+  const part = name === undefined ? undefined : AFTER_CHUNK + name;
   return {
     id,
-    endsMs: ends === undefined ? undefined : endsOf(ends, line),
-    unixMs: members.has("unixMs") ? Number(members.get("unixMs")) : undefined,
-    member: members.get("member"),
-    part: part && AFTER_CHUNK + part,
-    removed: removed ? atob(removed.slice(1, -1)) : part && AFTER_CHUNK + part,
+    endsMs: ends === undefined ? undefined : endsOf(String(ends), line),
+    unixMs,
+    member,
+    part,
+    removed: removed === undefined ? part : atob(removed),
   };
 }
 
@@ -138,6 +153,11 @@ export interface Times {
   readonly momentMs: number;
 }
 
+/** The times of an archive's state at a Unix time. Its lines count from 1970. */
+export function archiveTimes(momentMs: number): Times {
+  return { madeMs: 0, momentMs };
+}
+
 /**
  * Returns when a key or field expires, or null if it had expired at the backup's moment, or has by
  * the Unix time `nowMs`. A backup made without a leader, or by release 0.7 or earlier, has only
@@ -149,10 +169,14 @@ export function expiryIn(times: Times, { endsMs, unixMs }: Ending, nowMs = 0): E
   return endsMs > times.momentMs && expiresAtMs > nowMs ? { expiresAtMs } : null;
 }
 
-/** Yields the members that had not expired at the backup's moment. */
-export function* membersIn(times: Times, all: Iterable<EndingMember>): Generator<CollectionMember> {
+/** Yields the members that had not expired at the backup's moment, and have not by `nowMs`. */
+export function* membersIn(
+  times: Times,
+  all: Iterable<EndingMember>,
+  nowMs = 0,
+): Generator<CollectionMember> {
   for (const member of all) {
-    const expiry = expiryIn(times, member);
+    const expiry = expiryIn(times, member, nowMs);
     if (expiry !== null) yield { name: member.name, value: member.value, ...expiry };
   }
 }
@@ -242,7 +266,7 @@ export class BackupCheck {
     const fits =
       end.entries === entries - others && end.resets === resets && Number.isInteger(end.moment);
     if (!fits || end.sha256 !== this.#checksum.copy().digest("hex")) {
-      throw this.#wrong("was changed or damaged after it was made: use another copy or backup");
+      throw this.damaged();
     }
     return { ...end, entries, others, ...(members > 0 && { members }) } as BackupEnd;
   }
@@ -252,6 +276,12 @@ export class BackupCheck {
     const momentMs = this.end().moment;
     // Every release writes `made`, but another program's file may have only the TTLs to go by.
     return { madeMs: Date.parse(this.head?.made ?? "") || Date.now() - momentMs, momentMs };
+  }
+
+  /** The error for content that no backup has. */
+  damaged(): UsageError {
+    this.head ??= this.#readHead(this.#last);
+    return this.#wrong("was changed or damaged after it was made: use another copy or backup");
   }
 
   #readHead(bytes: Buffer): BackupHead {

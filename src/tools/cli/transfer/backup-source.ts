@@ -1,103 +1,90 @@
-/**
- * The input of `kvnode restore`, which is read several times: first to check it, and last to write
- * it. What comes from a pipe or from S3 is kept in a temporary file in between.
- */
-import { randomUUID } from "node:crypto";
-import * as fs from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { promisify } from "node:util";
+/** Reads and checks the backup that `kvnode restore` is given: a file, a pipe or an S3 object. */
+import { createReadStream, statSync } from "node:fs";
+import { linesOf } from "#base/net/lines.ts";
 import { CommandError, UsageError } from "#base/process/exit-code.ts";
 import { formatDuration } from "#base/text/duration.ts";
-import { writeError } from "../io/files.ts";
+import { size } from "#base/text/words.ts";
+import { isLibraryLine } from "#core/contracts/api/backup.ts";
 import { compressionByMagic, nameOfInput, streamOf, unreadable, untilSilent } from "../io/input.ts";
+import { Progress } from "../io/output.ts";
+import { explainTemporary } from "../io/temporary-files.ts";
 import { isS3 } from "../s3/bucket.ts";
 import { readObject } from "../s3/single-backup.ts";
-import { writeAll } from "./save-as.ts";
+import { BackupCheck } from "./backup-format.ts";
+import type { SortedBackup } from "./sorted-backup.ts";
 
 const CHUNK_BYTES = 256 * 1024;
 
-const readSome = promisify(fs.read);
+interface ReadOptions {
+  /** How long a pipe or S3 may stay silent. */
+  readonly timeoutMs: number;
+  /** Receives the lines. Without it, the backup is only checked, which needs no disk. */
+  readonly into?: SortedBackup;
+}
 
-export class BackupSource {
-  /** The name to use at the start of a message. */
-  readonly name: string;
-  readonly #file: string;
-  readonly #timeoutMs: number;
-  readonly #twice: boolean;
-  /** Stays open, so that both passes see the same file even if a new backup takes its name. */
-  #fd: number | undefined;
-
-  /** A pipe may stay silent for `timeoutMs`. `twice` says whether `read` will be called again. */
-  constructor(file: string, { timeoutMs, twice }: { timeoutMs: number; twice: boolean }) {
-    if (file === "-" && process.stdin.isTTY) {
-      throw new UsageError(
-        "The standard input is a terminal: pipe a backup into it, or name a file.",
-      );
-    }
-    this.name = nameOfInput(file);
-    this.#file = file;
-    this.#timeoutMs = timeoutMs;
-    this.#twice = twice;
-  }
-
-  /** The backup from its start, decompressed; throws CommandError. */
-  read(): AsyncIterable<Uint8Array> {
-    return decompressed(this.name, this.#readRaw());
-  }
-
-  async *#readRaw(): AsyncGenerator<Uint8Array> {
-    try {
-      if (this.#fd === undefined && this.#file !== "-" && !isS3(this.#file)) {
-        const stats = fs.statSync(this.#file);
-        // A directory is opened too, so that reading it fails with a clear error.
-        if (stats.isFile() || stats.isDirectory()) this.#fd = fs.openSync(this.#file, "r");
-      }
-      yield* this.#fd === undefined ? this.#readStream() : chunksOf(this.#fd);
-    } catch (error) {
-      throw error instanceof CommandError ? error : unreadable(this.name, error);
-    }
-  }
-
-  async *#readStream(): AsyncGenerator<Uint8Array> {
-    const timeoutMs = this.#timeoutMs;
-    const silence = () =>
-      new UsageError(
-        `${this.name} was silent for ${formatDuration(timeoutMs)}: check the command that ` +
-          "writes to it, or raise --timeout.",
-      );
-    const pieces = isS3(this.#file)
-      ? readObject(this.#file, { timeoutMs })
-      : untilSilent(streamOf(this.#file), timeoutMs, silence);
-    for await (const bytes of pieces) {
-      if (this.#twice) this.#fd = await appendTemporary(this.#fd, bytes);
+/** Throws CommandError unless the backup is complete and undamaged. */
+export async function readBackup(file: string, { timeoutMs, into }: ReadOptions) {
+  const name = nameOfInput(file);
+  const check = new BackupCheck(name);
+  const progress = new Progress();
+  async function* checked(): AsyncGenerator<Uint8Array> {
+    let done = 0;
+    for await (const bytes of decompressed(name, bytesOf(file, timeoutMs))) {
+      check.add(bytes);
+      done += bytes.length;
+      progress.showText(`Checked ${size(done)} so far.`);
       yield bytes;
     }
+    check.end();
   }
-}
-
-/** Appends to a private temporary file, which it creates if `fd` is undefined. Returns its `fd`. */
-export async function appendTemporary(fd: number | undefined, bytes: Uint8Array): Promise<number> {
   try {
-    const path = join(tmpdir(), `kvnode-input-${randomUUID()}`);
-    const opened = fd ?? fs.openSync(path, "wx+", 0o600);
-    // Once unlinked, the file disappears with the process, however that ends.
-    if (fd === undefined) fs.unlinkSync(path);
-    await writeAll(opened, bytes);
-    return opened;
+    if (into === undefined) for await (const _ of checked());
+    else await addLines(checked(), into);
   } catch (error) {
-    throw writeError(`a temporary file in ${tmpdir()} (TMPDIR)`, error);
+    // Lines are parsed before the checksum is known, so a damaged one may fail first.
+    const isMalformed = [SyntaxError, TypeError, DOMException].some((it) => error instanceof it);
+    throw isMalformed ? check.damaged() : explainTemporary(error);
+  } finally {
+    progress.clear();
+  }
+  return check;
+}
+
+async function addLines(bytes: AsyncIterable<Uint8Array>, state: SortedBackup): Promise<void> {
+  let others = 0;
+  for await (const lines of linesOf(bytes)) {
+    for (const line of lines) if (!state.add(line, "") && !isLibraryLine(line)) others += 1;
+  }
+  // To skip a line besides the first and the last might lose a key.
+  if (others > 2) throw new SyntaxError("a line of an unknown kind");
+}
+
+async function* bytesOf(file: string, timeoutMs: number): AsyncGenerator<Uint8Array> {
+  if (file === "-" && process.stdin.isTTY) {
+    throw new UsageError(
+      "The standard input is a terminal: pipe a backup into it, or name a file.",
+    );
+  }
+  const name = nameOfInput(file);
+  const silence = () =>
+    new UsageError(
+      `${name} was silent for ${formatDuration(timeoutMs)}: check the command that writes to it, ` +
+        "or raise --timeout.",
+    );
+  try {
+    if (isS3(file)) yield* readObject(file, { timeoutMs });
+    else if (isOnDisk(file)) yield* createReadStream(file, { highWaterMark: CHUNK_BYTES });
+    else yield* untilSilent(streamOf(file), timeoutMs, silence);
+  } catch (error) {
+    throw error instanceof CommandError ? error : unreadable(name, error);
   }
 }
 
-async function* chunksOf(fd: number): AsyncGenerator<Uint8Array> {
-  for (let position = 0; ;) {
-    const buffer = Buffer.allocUnsafe(CHUNK_BYTES);
-    const { bytesRead } = await readSome(fd, buffer, 0, CHUNK_BYTES, position);
-    if (bytesRead === 0) return;
-    position += bytesRead;
-    yield buffer.subarray(0, bytesRead);
-  }
+/** A directory counts too, so that reading it fails with a clear error. */
+function isOnDisk(file: string): boolean {
+  if (file === "-") return false;
+  const stats = statSync(file);
+  return stats.isFile() || stats.isDirectory();
 }
 
 const MAGIC_BYTES = 4;

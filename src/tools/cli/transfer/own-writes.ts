@@ -3,24 +3,20 @@
  * own writes from those of other clients. The versions of a key only increase, and each write is
  * conditional on the previous one. So a version is another client's if it is above the remembered.
  *
- * The keys are kept as 64-bit hashes in a temporary table, whose file is private, is created only
- * if the cache overflows, and disappears with the process.
+ * The keys are kept as 64-bit hashes in a temporary database.
  */
-import { Database } from "bun:sqlite";
 import { bytesOfKey } from "#base/encoding/binary-keys.ts";
-import { CommandError } from "#base/process/exit-code.ts";
 import { readMs } from "#base/text/duration.ts";
 import { TTL_MS_MAX } from "#core/contracts/requests/transaction.ts";
+import { explainTemporary, reserveRoom, temporaryDatabase } from "../io/temporary-files.ts";
 
 /** The clock of a leader may be this far ahead of that of the node that the command has asked. */
 export const DRIFT_MS = 5_000;
 
-const SCHEMA = `
-  PRAGMA temp_store = FILE;
-  PRAGMA temp.journal_mode = OFF;
-  PRAGMA temp.cache_size = -32768;
-  CREATE TEMP TABLE keys (id INTEGER PRIMARY KEY, version, isPresent, expiresAtMs, fieldExpiryMs);
-  BEGIN`;
+const SCHEMA =
+  "CREATE TEMP TABLE keys (id INTEGER PRIMARY KEY, version, isPresent, expiresAtMs, fieldExpiryMs)";
+/** The most room that a key takes in that table. */
+const KEY_BYTES_MAX = 64;
 
 /** What an operation does to its key. */
 export interface KeyChange {
@@ -50,7 +46,7 @@ interface Written {
 }
 
 export class OwnWrites implements Disposable {
-  readonly #db = new Database(":memory:");
+  readonly #db = temporaryDatabase(SCHEMA, { cacheMiB: 32 });
   readonly #select;
   readonly #replace;
   /** The last lookup, because callers ask several questions about each key. */
@@ -60,10 +56,14 @@ export class OwnWrites implements Disposable {
 
   constructor(nowMs: () => number) {
     this.nowMs = nowMs;
-    this.#db.run(SCHEMA);
     const columns = "version, isPresent, expiresAtMs, fieldExpiryMs";
     this.#select = this.#db.query<Written, [bigint]>(`SELECT ${columns} FROM keys WHERE id = ?`);
     this.#replace = this.#db.query("REPLACE INTO keys VALUES (?, ?, ?, ?, ?)");
+  }
+
+  /** Fails now, and not after some writes, if there is no room to remember this many keys. */
+  reserve(keys: number): void {
+    reserveRoom(this.#db, keys * KEY_BYTES_MAX);
   }
 
   get(db: number, key: string): Written | undefined {
@@ -153,8 +153,7 @@ export class OwnWrites implements Disposable {
     try {
       this.#replace.run(idOf(db, key), version, isPresent, expiresAtMs, fieldExpiryMs);
     } catch (error) {
-      const problem = `The written keys can't be listed on disk (${(error as Error).message})`;
-      throw new CommandError(`${problem}: set TMPDIR to a directory with room.`);
+      throw explainTemporary(error);
     }
   }
 }

@@ -28,6 +28,8 @@ interface Row {
 
 export class PackedLines {
   readonly #db: Database;
+  /** A backup has no such lines, so its collections need not look for them. */
+  #isUsed = false;
 
   constructor(db: Database) {
     this.#db = db;
@@ -38,6 +40,7 @@ export class PackedLines {
   add(line: string): boolean {
     const place = placeOfPacked(line);
     if (place === undefined) return false;
+    this.#isUsed = true;
     this.#db.query("REPLACE INTO packed VALUES (?, ?, ?)").run(place.id, place.slot, line);
     return true;
   }
@@ -48,6 +51,7 @@ export class PackedLines {
 
   /** Removes and yields the parts of a collection that have changed since the last call. */
   *take(id: string): Generator<{ slot: string; members: EndingMember[] }> {
+    if (!this.#isUsed) return;
     const rows = this.#db.query<Row, [string]>("SELECT slot, line FROM packed WHERE id = ?");
     for (const { slot, line } of rows.iterate(id)) {
       const { base64, from = 0 } = JSON.parse(line) as { base64: string; from?: number };

@@ -136,7 +136,7 @@ function descriptorOf(file: string): { pid: number; fd: number } | undefined {
   return undefined;
 }
 
-export async function writeAll(fd: number, bytes: Uint8Array): Promise<void> {
+async function writeAll(fd: number, bytes: Uint8Array): Promise<void> {
   for (let done = 0; done < bytes.length;) {
     done += (await writeSome(fd, bytes, done, bytes.length - done, null)).bytesWritten;
   }

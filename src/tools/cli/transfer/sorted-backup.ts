@@ -1,15 +1,15 @@
 /**
- * The final state of a backup's lines, with the members of each collection in order. It is kept in
- * SQLite's temporary tables, whose file is private and disappears with the process.
+ * The final state of the lines of a backup or an archive, with the members of each collection in
+ * order. It is kept in a temporary database, so memory does not limit its size.
  */
-import { Database } from "bun:sqlite";
 import { bytesOfKey } from "#base/encoding/binary-keys.ts";
 import { isEntryLine, isMemberLine, RESET } from "#core/contracts/api/backup.ts";
 import { flushedBy } from "#core/contracts/api/changes.ts";
 import { parentOf, parseRecord } from "#core/entries/collections/group-records.ts";
 import { type CollectionMember, shortName } from "#core/entries/collections/member-entry.ts";
-import { isRecord, memberFromJson } from "#core/entries/collections/member-json.ts";
+import { isRecord } from "#core/entries/collections/member-json.ts";
 import { nameOfId, splitId } from "#core/entries/collections/stream-entry.ts";
+import { reserveRoom, temporaryDatabase } from "../io/temporary-files.ts";
 import { selectedDatabase } from "../nodes/database.ts";
 import {
   type BackupEntry,
@@ -22,52 +22,65 @@ import {
 import { PackedLines, placeOfPacked } from "./packed-lines.ts";
 
 /**
+ * The unique index of `members` has them in order, so that no large collection is sorted when it is
+ * read. `rank` is the member's name, except for a stream's group record, whose name is in `record`.
+ *
  * `slot` is the name under which a later line can remove a member: the member's short name, or the
- * part of the collection that holds it. Removing a slot also removes the rows that have it as
- * `parent`.
+ * part of the collection that holds it. It is empty if it equals `rank`, which spares most members
+ * a second index. Removing a slot also removes the rows that have it as `parent`.
  */
 const SCHEMA = `
-  PRAGMA temp_store = FILE;
-  PRAGMA temp.journal_mode = OFF;
   CREATE TEMP TABLE keys (db, key, isCollection, line, PRIMARY KEY (db, key));
   CREATE TEMP TABLE members (
-    id, slot, parent, rank, name, value, endsMs, unixMs, UNIQUE (id, slot, name));
-  CREATE INDEX children ON members (id, parent) WHERE parent IS NOT NULL;
-  BEGIN`;
+    id, rank, record, slot, parent, value, endsMs, unixMs, UNIQUE (id, rank, record, slot));
+  CREATE INDEX parts ON members (id, slot) WHERE slot != '';
+  CREATE INDEX children ON members (id, parent) WHERE parent IS NOT NULL`;
+
+/** With a bare parameter and ORDER BY, a query of a small collection takes three times as long. */
+const SELECT_MEMBERS = `
+  SELECT iif(record = '', rank, record) AS name, value, endsMs, unixMs
+  FROM members WHERE id = ?1 || ''`;
+/** The conditions, one for each index, for the rows that removing `?2` removes. */
+const REMOVED = ["rank = ?2 AND slot = ''", "slot = ?2 AND slot != ''", "parent = ?2"];
 
 export class SortedBackup {
-  readonly #db = new Database(":memory:");
+  readonly #db = temporaryDatabase(SCHEMA, { cacheMiB: 8 });
   readonly #database: number | "all";
   readonly #packed: PackedLines;
 
   constructor(database: number | "all" = selectedDatabase()) {
     this.#database = database;
-    this.#db.run(SCHEMA);
     this.#packed = new PackedLines(this.#db);
   }
 
-  /** Applies one line of the backup. Keys of other databases or without the prefix are dropped. */
-  add(line: string, prefix: string): void {
+  /**
+   * Applies one line of the backup. Keys of other databases or without the prefix are dropped.
+   * Returns false for a line that is not about keys or members.
+   */
+  add(line: string, prefix: string): boolean {
     if (line === RESET) {
       this.#db.run("DELETE FROM keys; DELETE FROM members");
       this.#packed.clear();
     } else if (isMemberLine(line)) {
       if (!this.#packed.add(line)) this.#addMember(line);
     } else if (isEntryLine(line)) {
-      const { db, key, collection, pieces } = readBackupEntry(line);
-      if ((this.#database !== "all" && db !== this.#database) || !key.startsWith(prefix)) return;
-      const insert = this.#db.query("REPLACE INTO keys VALUES (?, ?, ?, ?)");
-      insert.run(db, bytesOfKey(key), (collection ?? pieces) !== undefined, line);
+      this.#addKey(line, prefix);
     } else {
-      for (const db of flushedBy(line) ?? []) this.#db.run("DELETE FROM keys WHERE db = ?", [db]);
+      const flushed = flushedBy(line);
+      if (flushed === undefined) return false;
+      for (const db of flushed) this.#db.run("DELETE FROM keys WHERE db = ?", [db]);
     }
+    return true;
   }
 
   /** The last line of each key, which may be a delete. Strings in pieces count as collections. */
-  *entries(only?: "collections") {
-    const sql = `SELECT line FROM keys ${only ? "WHERE isCollection" : ""} ORDER BY db, key`;
-    const rows = this.#db.query<{ line: string }, []>(sql);
-    for (const { line } of rows.iterate()) yield this.#packed.joined(readBackupEntry(line));
+  entries(only?: "collections") {
+    return this.#entries(`${only ? "WHERE isCollection" : ""} ORDER BY db, key`);
+  }
+
+  /** Like `entries`, in the order of their lines, which is much faster to read. */
+  unsortedEntries() {
+    return this.#entries("ORDER BY rowid");
   }
 
   /** Like `entries`, for one key. */
@@ -83,7 +96,7 @@ export class SortedBackup {
     type Counts = { size: number; expiring: number };
     const sql =
       "SELECT count(*) AS size, count(endsMs) AS expiring FROM members " +
-      "WHERE id = ? AND rank IS NULL AND (endsMs IS NULL OR endsMs > ?)";
+      "WHERE id = ? AND record = '' AND (endsMs IS NULL OR endsMs > ?)";
     return this.#db.query<Counts, [string, number]>(sql).get(id, momentMs) as Counts;
   }
 
@@ -93,40 +106,53 @@ export class SortedBackup {
    */
   members(id: string): Iterable<EndingMember> {
     this.#unpack(id);
-    const order = hasLinesInOrder(id) ? "rowid" : "coalesce(rank, name), name";
-    const sql = `SELECT name, value, endsMs, unixMs FROM members WHERE id = ? ORDER BY ${order}`;
+    const sql = `${SELECT_MEMBERS} ORDER BY ${hasLinesInOrder(id) ? "rowid" : "rank, record"}`;
     return this.#db.query<EndingMember, [string]>(sql).iterate(id);
   }
 
   /** Like `members`, in an order that depends only on the names. */
   membersByName(id: string): Iterable<EndingMember> {
     this.#unpack(id);
-    const sql = "SELECT name, value, endsMs, unixMs FROM members WHERE id = ? ORDER BY name";
-    return this.#iterate(sql, id);
+    return this.#iterate(`${SELECT_MEMBERS} ORDER BY name`, id);
   }
 
   /** The fields of a hash, with those that last longest first. */
   fieldsByExpiry(id: string): Iterable<EndingMember> {
     this.#unpack(id);
-    const select = "SELECT name, value, endsMs, unixMs FROM members WHERE id = ?";
-    return this.#iterate(`${select} ORDER BY unixMs DESC NULLS FIRST, name`, id);
+    return this.#iterate(`${SELECT_MEMBERS} ORDER BY unixMs DESC NULLS FIRST, name`, id);
   }
 
   /** The collection and the slot that a member's line changes. */
   static slotOf(line: string): { id: string; slot: string } {
     const packed = placeOfPacked(line);
     if (packed !== undefined) return packed;
-    const { id, member: text, part, removed = "" } = readBackupMember(line);
-    const member = text && memberFromJson(typeOfBackupId(id), JSON.parse(text));
+    const { id, member, part, removed = "" } = readBackupMember(line);
     return { id, slot: member ? (part ?? shortName(member.name)) : removed };
   }
 
   /** The members that removing this slot would remove. */
   inSlot(id: string, slot: string): EndingMember[] {
     this.#unpack(id);
-    const select = "SELECT name, value, endsMs, unixMs FROM members WHERE id = ?1 AND";
-    const sql = `${select} slot = ?2 UNION ALL ${select} parent = ?2`;
+    const sql = REMOVED.map((it) => `${SELECT_MEMBERS} AND ${it}`).join(" UNION ALL ");
     return this.#db.query<EndingMember, [string, string]>(sql).all(id, slot);
+  }
+
+  /** Keys whose last line is a delete count too. */
+  countKeys(): number {
+    return Number(this.#db.query("SELECT count(*) FROM keys").values()[0]?.[0]);
+  }
+
+  /**
+   * Fails now if the disk is too full. Afterward, entries and `members` need no more room, except
+   * for an archive's collection that has not been read or counted yet.
+   */
+  reserve(): void {
+    reserveRoom(this.#db);
+  }
+
+  *#entries(clauses: string): Generator<BackupEntry> {
+    const rows = this.#db.query<{ line: string }, []>(`SELECT line FROM keys ${clauses}`);
+    for (const { line } of rows.iterate()) yield this.#packed.joined(readBackupEntry(line));
   }
 
   /** Each iteration has a statement of its own, so several may be open, or be left unfinished. */
@@ -139,9 +165,15 @@ export class SortedBackup {
     this.#db.close();
   }
 
+  #addKey(line: string, prefix: string): void {
+    const { db, key, collection, pieces } = readBackupEntry(line);
+    if ((this.#database !== "all" && db !== this.#database) || !key.startsWith(prefix)) return;
+    const insert = this.#db.query("REPLACE INTO keys VALUES (?, ?, ?, ?)");
+    insert.run(db, bytesOfKey(key), (collection ?? pieces) !== undefined, line);
+  }
+
   #addMember(line: string): void {
-    const { id, member: text, part, removed = "", endsMs, unixMs } = readBackupMember(line);
-    const member = text && memberFromJson(typeOfBackupId(id), JSON.parse(text));
+    const { id, member, part, removed = "", endsMs, unixMs } = readBackupMember(line);
     if (member) this.#insert(id, part, { name: member.name, value: member.value, endsMs, unixMs });
     else this.#remove(id, removed);
   }
@@ -154,17 +186,20 @@ export class SortedBackup {
   }
 
   #remove(id: string, slot: string): void {
-    this.#db.query("DELETE FROM members WHERE id = ? AND slot = ?").run(id, slot);
-    this.#db.query("DELETE FROM members WHERE id = ? AND parent = ?").run(id, slot);
+    for (const it of REMOVED) {
+      this.#db.query(`DELETE FROM members WHERE id = ?1 AND ${it}`).run(id, slot);
+    }
   }
 
   #insert(id: string, part: string | undefined, member: EndingMember): void {
     const { name, value, endsMs, unixMs } = member;
-    const type = typeOfBackupId(id);
-    const [parent, rank] = isRecord(type, member) ? [parentOf(member), rankOf(member)] : [];
-    const [slot, parentSlot] = [part ?? shortName(name), parent ? shortName(parent) : null];
+    const [rank, record, parent] = isRecord(typeOfBackupId(id), member)
+      ? [rankOf(member), name, parentOf(member)]
+      : [name, ""];
+    const slot = part ?? shortName(name);
+    const removedBy = [slot === rank ? "" : slot, parent ? shortName(parent) : null];
     const insert = this.#db.query("REPLACE INTO members VALUES (?, ?, ?, ?, ?, ?, ?, ?)");
-    insert.run(id, slot, parentSlot, rank ?? null, name, value, endsMs ?? null, unixMs ?? null);
+    insert.run(id, rank, record, ...removedBy, value, endsMs ?? null, unixMs ?? null);
   }
 }
 

@@ -1,10 +1,10 @@
 /**
  * The keys that may have changed in the window, each with its line before the window, at its end,
- * and since. They are kept in a temporary table, whose file disappears with the process.
+ * and since. They are kept in a temporary table.
  */
-import { Database } from "bun:sqlite";
 import { RESET } from "#core/contracts/api/backup.ts";
 import { flushedBy, versionIn } from "#core/contracts/api/changes.ts";
+import { temporaryDatabase } from "../io/temporary-files.ts";
 import { idIn, type Place, placeIn, Sieve } from "./key-lines.ts";
 
 export interface Scope {
@@ -35,14 +35,10 @@ export interface ChangedKey extends Place {
  * show it. It is "again" if the key was deleted while it was absent.
  */
 const SCHEMA = `
-  PRAGMA temp_store = FILE;
-  PRAGMA temp.journal_mode = OFF;
-  PRAGMA temp.cache_size = -32768;
   CREATE TEMP TABLE keys (
     db, name, earlier, ended, wasNamed, later, goneAtMs, wasCreated DEFAULT 0, isDoubted DEFAULT 0,
     pending, UNIQUE (db, name));
-  CREATE INDEX pending ON keys (pending) WHERE pending IS NOT NULL;
-  BEGIN`;
+  CREATE INDEX pending ON keys (pending) WHERE pending IS NOT NULL`;
 
 const IS_ABSENT = "(goneAtMs IS NOT NULL OR coalesce(later, ended) IS NULL)";
 const AT = "db = ?1 AND name = ?2";
@@ -53,7 +49,7 @@ const PUT_LATER = `
 const DELETE_LATER = `UPDATE keys SET pending = iif(${IS_ABSENT}, ?3, 'gone') WHERE ${AT}`;
 
 export class ChangedKeys implements Disposable {
-  readonly #db = new Database(":memory:");
+  readonly #db = temporaryDatabase(SCHEMA, { cacheMiB: 32 });
   readonly #scope: Scope;
   readonly #names = new Sieve();
   /** The databases in which the window may have deleted keys without naming them. */
@@ -66,7 +62,6 @@ export class ChangedKeys implements Disposable {
 
   constructor(scope: Scope) {
     this.#scope = scope;
-    this.#db.run(SCHEMA);
   }
 
   /** The window's lines come first, because they say which keys matter. */

@@ -1,7 +1,8 @@
 /** Divides the writing of a large collection into batches, and recognizes one that has stopped. */
 import { partsOf } from "#core/entries/collections/member-json.ts";
-import { operationsOf } from "../archive/stored-state.ts";
+import { archiveTimes } from "../transfer/backup-format.ts";
 import type { BulkOperation } from "../transfer/bulk-writer.ts";
+import { operationsOf } from "../transfer/key-operations.ts";
 import { compareStart, type Held, membersOf } from "./contents.ts";
 
 /** A batch ends once its operations have this much text. */
@@ -16,7 +17,7 @@ export function unitsOf(operations: readonly BulkOperation[]): number {
 /** Yields the operations that put a key back, in parts that are each at least a batch, or last. */
 export function* partsToWrite({ state, entry }: Held, nowMs: number): Generator<BulkOperation[]> {
   let part: BulkOperation[] = [];
-  for (const operation of operationsOf(state, entry, nowMs)) {
+  for (const operation of operationsOf({ state, times: archiveTimes(nowMs) }, entry, nowMs)) {
     if (unitsOf(part) >= BATCH_UNITS) {
       yield part;
       part = [];

@@ -1,6 +1,4 @@
 /** What `undo` and `history` tell a person while they read an archive into temporary tables. */
-import type { SQLiteError } from "bun:sqlite";
-import { CommandError } from "#base/process/exit-code.ts";
 import type { Step } from "../archive/archive.ts";
 import { Progress } from "../io/output.ts";
 
@@ -23,9 +21,4 @@ export async function* withProgress<Read extends Step>(
   } finally {
     progress.clear();
   }
-}
-
-export function noRoom({ message }: SQLiteError): CommandError {
-  const problem = `The keys can't be listed on disk (${message})`;
-  return new CommandError(`${problem}: set TMPDIR to a directory with room.`);
 }

@@ -1,7 +1,6 @@
 /** Finds out which of Redis's files are meant, and opens them as one sequence of records. */
 
 import { closeSync, openSync, readdirSync, readSync, statSync } from "node:fs";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { succeeds } from "#base/attempt.ts";
 import { VALUE_BYTES_MAX } from "#base/encoding/value-bytes.ts";
@@ -10,6 +9,7 @@ import { findAppendOnly } from "#server/redis-aof/find.ts";
 import { readRdb, verifyRdb } from "#server/redis-files/rdb/read.ts";
 import { RedisFileError, type RedisRecord } from "#server/redis-files/records.ts";
 import { count, printNote } from "../../io/output.ts";
+import { temporaryDirectory } from "../../io/temporary-files.ts";
 import { extensionOf } from "../../transfer/formats.ts";
 
 const LIMITS = { stringBytesMax: VALUE_BYTES_MAX };
@@ -29,7 +29,7 @@ export async function openRecords(
   }
   // Loaded on demand: replaying an append-only file needs much of the server's code.
   const { readAppendOnly } = await import("#server/redis-aof/read.ts");
-  const options = { ...LIMITS, temporaryDirectory: tmpdir(), loadsTruncated: true };
+  const options = { ...LIMITS, temporaryDirectory: temporaryDirectory(), loadsTruncated: true };
   const state = cleanup.use(await readAppendOnly(findAppendOnly(path), options));
   if (state.droppedBytes > 0) {
     printNote(
