@@ -3,8 +3,8 @@ import { AS_CLUSTER, startRedisShard, untilListed } from "../../test/redis/clust
 import { Wire } from "../../test/redis/wire.ts";
 import { Credentials } from "../../test/support/processes/credentials.ts";
 import { freePorts } from "../../test/support/processes/free-port.ts";
-import { GuardedNodes } from "../../test/support/processes/guarded-nodes.ts";
 import { type GroupNode, runKvnode } from "../../test/support/processes/kvnode-process.ts";
+import { Nodes } from "../../test/support/processes/nodes.ts";
 import { waitUntil } from "../../test/support/runner/wait-until.ts";
 import { EXIT_WITH_PARENT, nodeCommand } from "../cluster/processes.ts";
 import { BenchError } from "../runner/bench-error.ts";
@@ -39,7 +39,7 @@ export async function startRedis(open: AsyncDisposableStack, directory: () => st
 }
 
 export async function startGroup(open: AsyncDisposableStack, directory: () => string) {
-  const nodes = open.use(new GuardedNodes(new Credentials(directory())));
+  const nodes = open.use(new Nodes(new Credentials(directory())));
   const command = [...EXIT_WITH_PARENT, ...nodeCommand().words];
   nodes.command = command;
   const ports = freePorts(3);

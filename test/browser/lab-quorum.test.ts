@@ -12,7 +12,7 @@ import {
   pressByKeyboard,
 } from "../support/browser/console.ts";
 import { Credentials } from "../support/processes/credentials.ts";
-import { GuardedNodes, logged } from "../support/processes/guarded-nodes.ts";
+import { logged, Nodes } from "../support/processes/nodes.ts";
 import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
 
@@ -30,8 +30,8 @@ async function confirm(page: Page, name: string, question: string, answer: strin
 
 describe.skipIf(!hasBrowser)("the Lab view of a group member", () => {
   const openUrl = consoleOpener();
-  let nodes: GuardedNodes;
-  let group: Awaited<ReturnType<GuardedNodes["group"]>>;
+  let nodes: Nodes;
+  let group: Awaited<ReturnType<Nodes["group"]>>;
 
   const open = (index: 0 | 1) =>
     openUrl(`${group[index].url}/#/lab`, { extraHTTPHeaders: nodes.credentials.as("admin") });
@@ -45,7 +45,7 @@ describe.skipIf(!hasBrowser)("the Lab view of a group member", () => {
     });
 
   beforeAll(async () => {
-    nodes = new GuardedNodes(new Credentials(makeDirectory()));
+    nodes = new Nodes(new Credentials(makeDirectory()));
     group = await nodes.group({ ...nodes.credentials.access, MIN_DELAY: "0ms", MAX_DELAY: "0ms" });
     await group[0].untilPrinted("upgrade.complete");
   });

@@ -4,14 +4,14 @@ import type { Browser, Locator, Page } from "playwright-core";
 import { hasBrowser, newWindow, startBrowser } from "../support/browser/browser.ts";
 import { answerDialog, cardOf, createKey } from "../support/browser/console.ts";
 import { Credentials, HOLDER_NAMES, type Holder } from "../support/processes/credentials.ts";
-import { GuardedNodes } from "../support/processes/guarded-nodes.ts";
 import type { GroupNode } from "../support/processes/kvnode-process.ts";
+import { Nodes } from "../support/processes/nodes.ts";
 import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
 
 const newDirectory = temporaryDirectories();
 const credentials = new Credentials(newDirectory());
-const nodes = new GuardedNodes(credentials);
+const nodes = new Nodes(credentials);
 const ONLY_APP = 'The token app is limited to keys that start with "app/"';
 let browser: Browser;
 let leader: GroupNode;

@@ -5,14 +5,14 @@ import { join } from "node:path";
 import { connect } from "#tools/client/connect.ts";
 import { errorOf } from "../support/checks/client-error.ts";
 import { Credentials } from "../support/processes/credentials.ts";
-import { GuardedNodes } from "../support/processes/guarded-nodes.ts";
+import { Nodes } from "../support/processes/nodes.ts";
 import { has } from "../support/runner/needs.ts";
 import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
 
 const directory = temporaryDirectories()();
 const credentials = new Credentials(directory);
 const stack = new AsyncDisposableStack();
-const nodes = stack.use(new GuardedNodes(credentials));
+const nodes = stack.use(new Nodes(credentials));
 const token = credentials.tokens.app;
 const tls = { ca: credentials.authority.cert };
 const CLIENT = join(directory, "client.mjs");

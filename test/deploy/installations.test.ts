@@ -5,7 +5,7 @@ import { connect } from "#tools/client/connect.ts";
 import { RELEASES } from "../../bench/guard/releases.ts";
 import { commandsUnder } from "../process/recipe/machines.ts";
 import { call } from "../support/http/call.ts";
-import { logged } from "../support/processes/guarded-nodes.ts";
+import { logged } from "../support/processes/nodes.ts";
 import { FAST_ROOT, temporaryDirectories } from "../support/runner/temporary-directory.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
 import { commandOf, PREVIOUS, useReleases } from "../upgrade/releases.ts";

@@ -2,15 +2,15 @@
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { Credentials } from "../support/processes/credentials.ts";
 import { freePort } from "../support/processes/free-port.ts";
-import { GuardedNodes, logged } from "../support/processes/guarded-nodes.ts";
 import { type GroupNode, runKvnode } from "../support/processes/kvnode-process.ts";
+import { logged, Nodes } from "../support/processes/nodes.ts";
 import { runShell } from "../support/processes/shell.ts";
 import { FAST_ROOT, temporaryDirectories } from "../support/runner/temporary-directory.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
 
 const makeDirectory = temporaryDirectories(FAST_ROOT);
 const credentials = new Credentials(makeDirectory());
-const nodes = new GuardedNodes(credentials);
+const nodes = new Nodes(credentials);
 const env = { KVNODE_TOKEN: credentials.tokens.admin };
 const shared = { ...credentials.env, FAILOVER_TIMEOUT: "1s", REPLICATION_TIMEOUT: "300ms" };
 let leader: GroupNode;

@@ -8,8 +8,8 @@ import { copyOf, KEYS, Workload } from "../redis/collections/after-loss.ts";
 import { dial, redisNodes } from "../redis/nodes.ts";
 import { OK, times } from "../redis/wire.ts";
 import { canMount, mountSmallDisk, type SmallDisk } from "../support/faults/small-disk.ts";
-import { logged } from "../support/processes/guarded-nodes.ts";
 import type { GroupNode } from "../support/processes/kvnode-process.ts";
+import { logged } from "../support/processes/nodes.ts";
 import { SEED } from "../support/runner/seed.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
 

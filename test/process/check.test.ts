@@ -5,9 +5,9 @@ import { LoadingError } from "#tools/cli/nodes/errors.ts";
 import { redisNodes } from "../redis/nodes.ts";
 import { times } from "../redis/wire.ts";
 import { call } from "../support/http/call.ts";
-import { PATIENT } from "../support/processes/guarded-nodes.ts";
 import { IdleClock } from "../support/processes/idle-clock.ts";
 import { type GroupNode, runKvnode, startGroup } from "../support/processes/kvnode-process.ts";
+import { PATIENT } from "../support/processes/nodes.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
 
 const { nodes, directory } = redisNodes();

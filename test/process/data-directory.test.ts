@@ -4,13 +4,13 @@ import { chmodSync, copyFileSync, cpSync, truncateSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { expectExit } from "../support/checks/expect-outcome.ts";
 import { freePort } from "../support/processes/free-port.ts";
-import { logged } from "../support/processes/guarded-nodes.ts";
 import {
   KVNODE_COMMAND,
   runKvnode,
   startNode,
   waitUntilReady,
 } from "../support/processes/kvnode-process.ts";
+import { logged } from "../support/processes/nodes.ts";
 import { has } from "../support/runner/needs.ts";
 import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";

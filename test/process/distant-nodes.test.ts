@@ -4,8 +4,8 @@ import { readEvents } from "#tools/client/event-stream.ts";
 import { bulk, OK } from "../redis/wire.ts";
 import { MBIT, SlowLine } from "../support/faults/slow-line.ts";
 import { freePort } from "../support/processes/free-port.ts";
-import { logged } from "../support/processes/guarded-nodes.ts";
 import type { GroupNode } from "../support/processes/kvnode-process.ts";
+import { logged } from "../support/processes/nodes.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
 import { slowNodes } from "./slow-nodes.ts";
 

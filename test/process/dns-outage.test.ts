@@ -3,8 +3,8 @@ import { expect, test } from "bun:test";
 import { FailingNames, nameOf } from "../support/faults/failing-names.ts";
 import { Credentials } from "../support/processes/credentials.ts";
 import { freePorts } from "../support/processes/free-port.ts";
-import { GuardedNodes, logged, PATIENT } from "../support/processes/guarded-nodes.ts";
 import type { GroupNode } from "../support/processes/kvnode-process.ts";
+import { logged, Nodes, PATIENT } from "../support/processes/nodes.ts";
 import { FAST_ROOT, temporaryDirectories } from "../support/runner/temporary-directory.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
 
@@ -21,10 +21,10 @@ function setUp() {
   const places = IDS.map((id, index) => `${nameOf(id)}:${ports[index]}`);
   const { PEER_SECRET } = credentials.access;
   const env = { ...credentials.tls, PEER_SECRET, ...names.env, ...PATIENT, LOG_FORMAT: "json" };
-  return { nodes: new GuardedNodes(credentials), names, ports, places, env };
+  return { nodes: new Nodes(credentials), names, ports, places, env };
 }
 
-function untilWritten(nodes: GuardedNodes, node: GroupNode, key: string) {
+function untilWritten(nodes: Nodes, node: GroupNode, key: string) {
   const write = async () => {
     const { status, text } = await nodes.ask(node, `PUT /kv/${key}`, { body: { value: 1 } });
     if (status !== 200) throw new Error(text);

@@ -5,8 +5,8 @@ import { readUntil } from "#base/text/until.ts";
 import { dial, redisNodes } from "../redis/nodes.ts";
 import { hasMovableClock, MovableClock } from "../support/faults/movable-clock.ts";
 import { call } from "../support/http/call.ts";
-import { logged } from "../support/processes/guarded-nodes.ts";
 import { type GroupNode, runKvnode, stopAll } from "../support/processes/kvnode-process.ts";
+import { logged } from "../support/processes/nodes.ts";
 import { FULL_SUITE } from "../support/runner/tier.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
 

@@ -2,8 +2,8 @@
 import { describe, expect, test } from "bun:test";
 import { call } from "../support/http/call.ts";
 import { Credentials } from "../support/processes/credentials.ts";
-import { GuardedNodes } from "../support/processes/guarded-nodes.ts";
 import type { GroupNode } from "../support/processes/kvnode-process.ts";
+import { Nodes } from "../support/processes/nodes.ts";
 import { processFleet } from "../support/processes/process-fleet.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
 
@@ -57,7 +57,7 @@ describe("with automatic failover, a leader", () => {
   });
 
   test("is replaced without the timeout after it is killed, also with TLS", async () => {
-    await using nodes = new GuardedNodes(new Credentials(fleet.newDirectory()));
+    await using nodes = new Nodes(new Credentials(fleet.newDirectory()));
     const [leader, other] = await nodes.group({
       ...nodes.credentials.env,
       FAILOVER_TIMEOUT: NEVER,

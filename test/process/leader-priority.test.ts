@@ -4,7 +4,8 @@ import type { Overview } from "#core/contracts/api/overview.ts";
 import { call } from "../support/http/call.ts";
 import { freePorts } from "../support/processes/free-port.ts";
 import { type GroupNode, runKvnode, waitUntilReady } from "../support/processes/kvnode-process.ts";
-import { processFleet, type Three } from "../support/processes/process-fleet.ts";
+import type { Three } from "../support/processes/nodes.ts";
+import { processFleet } from "../support/processes/process-fleet.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
 
 const fleet = processFleet();

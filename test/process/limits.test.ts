@@ -5,7 +5,6 @@ import { connect } from "node:net";
 import { times } from "../redis/wire.ts";
 import { openSlowClients } from "../support/faults/slow-clients.ts";
 import { call } from "../support/http/call.ts";
-import { PATIENT } from "../support/processes/guarded-nodes.ts";
 import {
   type GroupNode,
   runKvnode,
@@ -14,6 +13,7 @@ import {
   waitUntilReady,
 } from "../support/processes/kvnode-process.ts";
 import { startAlone } from "../support/processes/long-command.ts";
+import { PATIENT } from "../support/processes/nodes.ts";
 import { MEMORY_AS_SHIPPED } from "../support/processes/runtime-tuning.ts";
 import { byTier } from "../support/runner/tier.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";

@@ -7,8 +7,8 @@ import { OK, times } from "../redis/wire.ts";
 import type { Answer } from "../support/http/call.ts";
 import { untilFormed } from "../support/http/until-answer.ts";
 import { freePort } from "../support/processes/free-port.ts";
-import { logged } from "../support/processes/guarded-nodes.ts";
 import type { GroupNode } from "../support/processes/kvnode-process.ts";
+import { logged } from "../support/processes/nodes.ts";
 import { LONG_SUITE } from "../support/runner/tier.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
 

@@ -5,8 +5,8 @@ import { dial, redisNodes } from "../redis/nodes.ts";
 import { bulk, type Line, OK } from "../redis/wire.ts";
 import { CuttingProxy } from "../support/faults/cutting-proxy.ts";
 import { freePorts } from "../support/processes/free-port.ts";
-import { logged } from "../support/processes/guarded-nodes.ts";
 import type { GroupNode } from "../support/processes/kvnode-process.ts";
+import { logged } from "../support/processes/nodes.ts";
 import { byTier, LONG_SUITE } from "../support/runner/tier.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
 

@@ -7,13 +7,13 @@ import { call } from "../support/http/call.ts";
 import { untilFormed } from "../support/http/until-answer.ts";
 import { start } from "../support/processes/beside-files.ts";
 import { freePort, freePorts, HOST } from "../support/processes/free-port.ts";
-import { logged } from "../support/processes/guarded-nodes.ts";
 import {
   type GroupNode,
   startNode,
   stopAll,
   waitUntilReady,
 } from "../support/processes/kvnode-process.ts";
+import { logged } from "../support/processes/nodes.ts";
 import { runShell } from "../support/processes/shell.ts";
 import { FAST_ROOT, temporaryDirectories } from "../support/runner/temporary-directory.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";

@@ -6,8 +6,8 @@ import { CuttingProxy } from "../support/faults/cutting-proxy.ts";
 import { call } from "../support/http/call.ts";
 import { Credentials } from "../support/processes/credentials.ts";
 import { freePort, freePorts } from "../support/processes/free-port.ts";
-import { GuardedNodes, logged } from "../support/processes/guarded-nodes.ts";
 import { type GroupNode, runKvnode, startKvnode } from "../support/processes/kvnode-process.ts";
+import { logged, Nodes } from "../support/processes/nodes.ts";
 import { runShell } from "../support/processes/shell.ts";
 import { FAST_ROOT, temporaryDirectories } from "../support/runner/temporary-directory.ts";
 import { byTier } from "../support/runner/tier.ts";
@@ -15,7 +15,7 @@ import { waitUntil } from "../support/runner/wait-until.ts";
 
 const makeDirectory = temporaryDirectories(FAST_ROOT);
 const credentials = new Credentials(makeDirectory());
-const nodes = new GuardedNodes(credentials);
+const nodes = new Nodes(credentials);
 const env = { KVNODE_TOKEN: credentials.tokens.admin, KVNODE_CA: credentials.tls.TLS_CA };
 afterAll(() => nodes[Symbol.asyncDispose]());
 

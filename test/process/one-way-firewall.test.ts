@@ -4,8 +4,8 @@ import { dial, redisNodes } from "../redis/nodes.ts";
 import { OK } from "../redis/wire.ts";
 import { CuttingProxy } from "../support/faults/cutting-proxy.ts";
 import { freePort } from "../support/processes/free-port.ts";
-import { logged } from "../support/processes/guarded-nodes.ts";
 import { runKvnode } from "../support/processes/kvnode-process.ts";
+import { logged } from "../support/processes/nodes.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
 
 const { nodes } = redisNodes();

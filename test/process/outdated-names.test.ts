@@ -4,8 +4,8 @@ import { CuttingProxy } from "../support/faults/cutting-proxy.ts";
 import { FailingNames, nameOf } from "../support/faults/failing-names.ts";
 import { Credentials } from "../support/processes/credentials.ts";
 import { freePort, freePorts } from "../support/processes/free-port.ts";
-import { GuardedNodes, logged, PATIENT } from "../support/processes/guarded-nodes.ts";
 import { runKvnode, startKvnode } from "../support/processes/kvnode-process.ts";
+import { logged, Nodes, PATIENT } from "../support/processes/nodes.ts";
 import { hasLinux } from "../support/runner/needs.ts";
 import { FAST_ROOT, temporaryDirectories } from "../support/runner/temporary-directory.ts";
 
@@ -22,7 +22,7 @@ function setUp() {
   names.recover({ [nameOf("db2")]: OLD });
   const { PEER_SECRET } = credentials.access;
   const env = { ...credentials.tls, PEER_SECRET, ...names.env, ...PATIENT, LOG_FORMAT: "json" };
-  return { nodes: new GuardedNodes(credentials), env };
+  return { nodes: new Nodes(credentials), env };
 }
 
 describe.if(hasLinux(OLD))("while DNS gives a member's old address", () => {

@@ -2,8 +2,8 @@
 import { afterAll, expect, test } from "bun:test";
 import { createServer } from "node:net";
 import { Credentials } from "../support/processes/credentials.ts";
-import { GuardedNodes } from "../support/processes/guarded-nodes.ts";
 import { runKvnode, startGroup } from "../support/processes/kvnode-process.ts";
+import { Nodes } from "../support/processes/nodes.ts";
 import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
 import { listenLocally } from "../support/stand-ins/local-server.ts";
 
@@ -31,7 +31,7 @@ test("a group and the CLI connect to nodes directly", async () => {
 });
 
 test("workers and their controller connect to each other directly", async () => {
-  await using nodes = new GuardedNodes(new Credentials(makeDirectory()));
+  await using nodes = new Nodes(new Credentials(makeDirectory()));
   const { controller, workers } = await nodes.cluster(makeDirectory(), env);
   // Some of these keys belong to other workers, so they are forwarded over HTTP.
   for (const key of ["a", "b", "c", "d", "e", "f"]) {

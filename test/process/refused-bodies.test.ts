@@ -1,8 +1,8 @@
 /** Python's urllib sends `Connection: close`, and reads only after it has sent its whole body. */
 import { expect, test } from "bun:test";
 import { Credentials } from "../support/processes/credentials.ts";
-import { GuardedNodes } from "../support/processes/guarded-nodes.ts";
 import { runKvnode } from "../support/processes/kvnode-process.ts";
+import { Nodes } from "../support/processes/nodes.ts";
 import { has } from "../support/runner/needs.ts";
 import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
 
@@ -26,7 +26,7 @@ test.if(has("python3")).each(["HTTP", "HTTPS"])(
   "a client that is still sending a large body gets its refusal over %s",
   async (protocol) => {
     const credentials = new Credentials(makeDirectory());
-    await using nodes = new GuardedNodes(credentials);
+    await using nodes = new Nodes(credentials);
     const [leader, follower] = await nodes.group(protocol === "HTTP" ? {} : credentials.env);
     const upload = async (token: string, ...urls: string[]) => {
       const command = ["python3", "-c", UPLOAD, credentials.authority.cert, token];

@@ -6,8 +6,8 @@ import { dial, redisNodes } from "../redis/nodes.ts";
 import { OK, times } from "../redis/wire.ts";
 import { untilFormed } from "../support/http/until-answer.ts";
 import { freePort } from "../support/processes/free-port.ts";
-import { logged } from "../support/processes/guarded-nodes.ts";
 import type { GroupNode } from "../support/processes/kvnode-process.ts";
+import { logged } from "../support/processes/nodes.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
 
 const { nodes, directory } = redisNodes();

@@ -6,7 +6,8 @@ import { call } from "../support/http/call.ts";
 import { untilStatus } from "../support/http/until-answer.ts";
 import { freePort } from "../support/processes/free-port.ts";
 import { type GroupNode, runKvnode, waitUntilReady } from "../support/processes/kvnode-process.ts";
-import { type Env, processFleet, type Three } from "../support/processes/process-fleet.ts";
+import type { Env, Three } from "../support/processes/nodes.ts";
+import { processFleet } from "../support/processes/process-fleet.ts";
 import { FULL_SUITE } from "../support/runner/tier.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
 

@@ -2,7 +2,7 @@
 import { describe, expect, test } from "bun:test";
 import { bulk, OK } from "../redis/wire.ts";
 import { MBIT, type SlowLine } from "../support/faults/slow-line.ts";
-import { logged } from "../support/processes/guarded-nodes.ts";
+import { logged } from "../support/processes/nodes.ts";
 import { byTier } from "../support/runner/tier.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
 import { LARGEST_BYTES, type Setting, slowNodes, TEST_MS } from "./slow-nodes.ts";

@@ -4,8 +4,8 @@ import { dial, redisNodes } from "../redis/nodes.ts";
 import { type Line, OK } from "../redis/wire.ts";
 import { MBIT, SlowLine } from "../support/faults/slow-line.ts";
 import { freePort } from "../support/processes/free-port.ts";
-import { logged } from "../support/processes/guarded-nodes.ts";
 import type { GroupNode } from "../support/processes/kvnode-process.ts";
+import { logged } from "../support/processes/nodes.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
 
 export const LARGEST_BYTES = 16 * 1024 * 1024;

@@ -5,12 +5,12 @@ import { join } from "node:path";
 import { canMount, mountSmallDisk } from "../support/faults/small-disk.ts";
 import { Credentials } from "../support/processes/credentials.ts";
 import { freePort } from "../support/processes/free-port.ts";
-import { GuardedNodes } from "../support/processes/guarded-nodes.ts";
+import { Nodes } from "../support/processes/nodes.ts";
 import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
 
 const makeDirectory = temporaryDirectories();
 const credentials = new Credentials(makeDirectory());
-const nodes = new GuardedNodes(credentials);
+const nodes = new Nodes(credentials);
 const disk = mountSmallDisk(4_096);
 
 afterAll(async () => {

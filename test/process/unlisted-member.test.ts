@@ -2,11 +2,11 @@
 import { afterAll, expect, test } from "bun:test";
 import { Credentials } from "../support/processes/credentials.ts";
 import { freePort } from "../support/processes/free-port.ts";
-import { GuardedNodes, logged } from "../support/processes/guarded-nodes.ts";
+import { logged, Nodes } from "../support/processes/nodes.ts";
 import { FAST_ROOT, temporaryDirectories } from "../support/runner/temporary-directory.ts";
 
 const makeDirectory = temporaryDirectories(FAST_ROOT);
-const nodes = new GuardedNodes(new Credentials(makeDirectory()));
+const nodes = new Nodes(new Credentials(makeDirectory()));
 afterAll(() => nodes[Symbol.asyncDispose]());
 
 const local = (port: number) => `127.0.0.1:${port}`;

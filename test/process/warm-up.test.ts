@@ -1,15 +1,15 @@
 import { expect, test } from "bun:test";
 import { Credentials } from "../support/processes/credentials.ts";
 import { freePort, freePorts } from "../support/processes/free-port.ts";
-import { GuardedNodes, logged } from "../support/processes/guarded-nodes.ts";
 import { startKvnode } from "../support/processes/kvnode-process.ts";
+import { logged, Nodes } from "../support/processes/nodes.ts";
 import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
 
 const makeDirectory = temporaryDirectories();
 const credentials = new Credentials(makeDirectory());
 
 test("a warm-up leaves no trace in the node's data, metrics or process", async () => {
-  await using nodes = new GuardedNodes(credentials);
+  await using nodes = new Nodes(credentials);
   const own = { WARM_UP: "1500ms", REDIS_PORT: String(freePort()), DATA_DIR: makeDirectory() };
   const node = nodes.start({ ...credentials.env, ...own });
   await nodes.ready(node);
@@ -21,7 +21,7 @@ test("a warm-up leaves no trace in the node's data, metrics or process", async (
 });
 
 test("a node that is stopped during warm-up exits without opening its port", async () => {
-  await using nodes = new GuardedNodes(credentials);
+  await using nodes = new Nodes(credentials);
   const node = nodes.start({ WARM_UP: "60s" });
   await node.untilPrinted("node.warming");
   expect((await node.stop()).code).toBe(0);
@@ -29,7 +29,7 @@ test("a node that is stopped during warm-up exits without opening its port", asy
 });
 
 test("a follower also warms up, and is empty afterward", async () => {
-  await using nodes = new GuardedNodes(credentials);
+  await using nodes = new Nodes(credentials);
   const node = nodes.start({ ...credentials.env, WARM_UP: "1500ms", ROLE: "follower" });
   await node.untilPrinted("node.started");
   expect(logged(node, "node.warmed")[0]?.writes).toBeGreaterThan(0);

@@ -3,17 +3,15 @@ import { afterAll, afterEach, beforeAll, beforeEach } from "bun:test";
 import type { ConnectionOptions } from "node:tls";
 import { Credentials } from "../support/processes/credentials.ts";
 import { freePort } from "../support/processes/free-port.ts";
-import { GuardedNodes, PATIENT } from "../support/processes/guarded-nodes.ts";
 import { type GroupNode, runKvnode, stopAll } from "../support/processes/kvnode-process.ts";
+import { type Env, Nodes, PATIENT } from "../support/processes/nodes.ts";
 import { startRedisServer } from "../support/processes/redis-server.ts";
 import { hasReference, REFERENCES, type Reference } from "../support/processes/references.ts";
 import { has } from "../support/runner/needs.ts";
 import { FAST_ROOT, temporaryDirectories } from "../support/runner/temporary-directory.ts";
 import { Wire } from "./wire.ts";
 
-type Texts = Readonly<Record<string, string>>;
-
-class RedisNodes extends GuardedNodes {
+class RedisNodes extends Nodes {
   readonly #references = new Map<Reference, Promise<number>>();
   readonly #directory: () => string;
   readonly #nodes: GroupNode[] = [];
@@ -23,8 +21,8 @@ class RedisNodes extends GuardedNodes {
     this.#directory = directory;
   }
 
-  override start(env: Texts): GroupNode {
-    const node = super.start({ REDIS_PORT: String(freePort()), ...env });
+  override start(env: Env, command?: readonly string[]): GroupNode {
+    const node = super.start({ REDIS_PORT: String(freePort()), ...env }, command);
     this.#nodes.push(node);
     return node;
   }
@@ -42,14 +40,14 @@ class RedisNodes extends GuardedNodes {
     after(() => stopAll(this.#nodes.splice(earlier), "SIGKILL"));
   }
 
-  async alone(env: Texts = {}): Promise<GroupNode> {
+  async alone(env: Env = {}): Promise<GroupNode> {
     const node = this.start({ WRITE_QUORUM: "0", ...env });
     await this.ready(node);
     return node;
   }
 
   /** A leader and a follower, without FAILOVER_TIMEOUT. */
-  async pair(env: Texts = {}) {
+  async pair(env: Env = {}) {
     const follower = this.start({ ...PATIENT, ...env, ROLE: "follower" });
     const leader = this.start({ ...PATIENT, ...env, FOLLOWERS: follower.url });
     await this.ready(leader, follower);
@@ -59,7 +57,7 @@ class RedisNodes extends GuardedNodes {
   /** A real Redis that keeps its files in `cwd`, for comparing replies. */
   async redisServer(port: number, cwd: string, reference: Reference = "Redis 7.4"): Promise<void> {
     const { program } = REFERENCES[reference];
-    this.started.push(await startRedisServer({ program, port, directory: cwd }));
+    this.add(`redis:${port}`, await startRedisServer({ program, port, directory: cwd }));
   }
 
   /** The port of the server that the file's tests share. The first call starts it. */

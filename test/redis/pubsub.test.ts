@@ -1,7 +1,7 @@
 /** Pub/sub between real nodes. See also replies.test.ts for Redis, and access.test.ts. */
 import { beforeAll, expect, test } from "bun:test";
-import { PATIENT } from "../support/processes/guarded-nodes.ts";
 import type { GroupNode } from "../support/processes/kvnode-process.ts";
+import { PATIENT } from "../support/processes/nodes.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
 import { dial, redisNodes } from "./nodes.ts";
 import { bulk, encode, OK, times, type Wire } from "./wire.ts";

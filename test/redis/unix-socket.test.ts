@@ -4,8 +4,8 @@ import { existsSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { listenWithMode } from "#base/net/unix-socket.ts";
 import { planGroup } from "#tools/lab/cluster/plan.ts";
-import { logged } from "../support/processes/guarded-nodes.ts";
 import { runKvnode } from "../support/processes/kvnode-process.ts";
+import { logged } from "../support/processes/nodes.ts";
 import { dial, portOf, redisNodes } from "./nodes.ts";
 import { bulk, encode, OK, Wire } from "./wire.ts";
 

@@ -1,7 +1,7 @@
 /** What WAIT and WAITAOF count among real nodes, also in scripts. */
 import { expect, test } from "bun:test";
-import { PATIENT } from "../support/processes/guarded-nodes.ts";
 import { stopAll } from "../support/processes/kvnode-process.ts";
+import { PATIENT } from "../support/processes/nodes.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
 import { dial, redisNodes } from "./nodes.ts";
 import { OK, times } from "./wire.ts";

@@ -8,13 +8,13 @@ import type { ControllerStatus } from "#core/contracts/api/status.ts";
 import { partitionSeed, scoreOf, workerSeed } from "#core/contracts/protocol/placement.ts";
 import { Credentials } from "../support/processes/credentials.ts";
 import { freePort } from "../support/processes/free-port.ts";
-import { GuardedNodes } from "../support/processes/guarded-nodes.ts";
 import {
   type Finished,
   type GroupNode,
   type KvnodeProcess,
   startKvnode,
 } from "../support/processes/kvnode-process.ts";
+import { Nodes } from "../support/processes/nodes.ts";
 import { FAST_ROOT } from "../support/runner/temporary-directory.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
 import { eventually } from "./eventually.ts";
@@ -53,7 +53,7 @@ export class Deployment implements AsyncDisposable {
   readonly controller: Machine | undefined;
   /** Every process that was started, with those that have ended. */
   readonly history: GroupNode[] = [];
-  readonly #nodes: GuardedNodes;
+  readonly #nodes: Nodes;
   readonly #env: Env;
   readonly #startMs = performance.now();
   readonly #running = new Map<Machine, GroupNode>();
@@ -64,7 +64,7 @@ export class Deployment implements AsyncDisposable {
     this.directory = mkdtempSync(join(size.isSmall ? FAST_ROOT : tmpdir(), "kvnode-rehearsal-"));
     this.credentials = new Credentials(this.directory);
     this.network = isWide ? new WideNetwork(this.directory, this.credentials) : undefined;
-    this.#nodes = new GuardedNodes(this.credentials);
+    this.#nodes = new Nodes(this.credentials);
     this.#env = { ...settingsOf(kind, size), ...this.network?.names.env, ...env };
     this.machines = (["db1", "db2", "db3"] as const).map((id) => this.newMachine(id));
     this.controller = kind === "cluster" ? this.newMachine("ctl") : undefined;

@@ -1,8 +1,8 @@
 /** What is checked about the processes: their stops, their memory and their logs. */
 import assert from "node:assert/strict";
 import { existsSync, readFileSync } from "node:fs";
-import { logged } from "../support/processes/guarded-nodes.ts";
 import { isGone } from "../support/processes/kvnode-process.ts";
+import { logged } from "../support/processes/nodes.ts";
 import type { Deployment, Machine } from "./deployment.ts";
 import { eventually } from "./eventually.ts";
 

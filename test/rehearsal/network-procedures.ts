@@ -1,7 +1,7 @@
 /** What happens only on a `WideNetwork`. Clients may notice no more of it than a delay. */
 import assert from "node:assert/strict";
 import { bulk, OK } from "../redis/wire.ts";
-import { logged } from "../support/processes/guarded-nodes.ts";
+import { logged } from "../support/processes/nodes.ts";
 import type { Application } from "./application.ts";
 import { openAsAdmin } from "./bulk-data.ts";
 import type { Deployment, Machine } from "./deployment.ts";

@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 import { Wire } from "../redis/wire.ts";
 import { watchBlockFiles } from "../support/checks/block-file-watch.ts";
 import { launch } from "../support/processes/beside-files.ts";
-import { logged } from "../support/processes/guarded-nodes.ts";
+import { logged } from "../support/processes/nodes.ts";
 import type { Application } from "./application.ts";
 import { backUpBesideWrites } from "./backup-latency.ts";
 import { openAsAdmin, verifyBulkValues } from "./bulk-data.ts";

@@ -1,5 +1,5 @@
 /** The size of a rehearsal, and the settings that follow from it. */
-import { PATIENT } from "../support/processes/guarded-nodes.ts";
+import { PATIENT } from "../support/processes/nodes.ts";
 import { byTier } from "../support/runner/tier.ts";
 
 export type Kind = "group" | "cluster";

@@ -8,8 +8,8 @@ import { Certificates } from "#server/security/certificates.ts";
 import { SecureDialer } from "#server/security/secure-dialer.ts";
 import { ClientTransport } from "#tools/cli/nodes/transport.ts";
 import { Credentials } from "../support/processes/credentials.ts";
-import { GuardedNodes } from "../support/processes/guarded-nodes.ts";
 import { runKvnode } from "../support/processes/kvnode-process.ts";
+import { Nodes } from "../support/processes/nodes.ts";
 import { has } from "../support/runner/needs.ts";
 import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
 
@@ -41,7 +41,7 @@ const read = (file: string) => readFileSync(join(directory, file), "utf8");
 const pem = (names: string) => names.replace(/\w+ ?/g, (name) => read(`${name.trim()}.pem`));
 
 describe.if(has("openssl"))("certificate chains", () => {
-  const nodes = new GuardedNodes(new Credentials(temporaryDirectories()()));
+  const nodes = new Nodes(new Credentials(temporaryDirectories()()));
   afterAll(() => nodes[Symbol.asyncDispose]());
 
   beforeAll(() => {

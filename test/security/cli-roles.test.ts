@@ -5,15 +5,15 @@ import { join } from "node:path";
 import { COMMAND_RULES } from "#tools/cli/access/roles.ts";
 import { commandLine } from "../support/in-process/command-line.ts";
 import { Credentials, HOLDER_NAMES, type Holder } from "../support/processes/credentials.ts";
-import { GuardedNodes } from "../support/processes/guarded-nodes.ts";
 import { startKvnode } from "../support/processes/kvnode-process.ts";
+import { Nodes } from "../support/processes/nodes.ts";
 import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
 
 const directory = temporaryDirectories();
 const cwd = directory();
 const credentials = new Credentials(cwd);
-const nodes = new GuardedNodes(credentials);
+const nodes = new Nodes(credentials);
 const at = { leader: "", follower: "", worker: "", controller: "" };
 const ROWS = Array.from({ length: 12 }, (_, n) => `{"key":"app/r${n + 10}","value":1.50}\n`).join(
   "",

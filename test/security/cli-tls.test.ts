@@ -3,8 +3,8 @@ import { afterAll, beforeAll, expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Credentials } from "../support/processes/credentials.ts";
-import { GuardedNodes } from "../support/processes/guarded-nodes.ts";
 import { runKvnode } from "../support/processes/kvnode-process.ts";
+import { Nodes } from "../support/processes/nodes.ts";
 import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
 
@@ -12,7 +12,7 @@ const directory = temporaryDirectories();
 const cwd = directory();
 const [ours, theirs] = [new Credentials(cwd), new Credentials(directory())];
 theirs.renew({ hosts: ["db1"] });
-const nodes = new GuardedNodes(ours);
+const nodes = new Nodes(ours);
 const plain = nodes.start({});
 const mutual = nodes.start({ ...ours.env, TLS_CLIENT_CA: ours.tls.TLS_CA });
 const misnamed = nodes.start(theirs.tls);

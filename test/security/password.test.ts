@@ -4,8 +4,8 @@ import { ask } from "../redis/drop-in/servers.ts";
 import { OK } from "../redis/wire.ts";
 import { Credentials } from "../support/processes/credentials.ts";
 import { freePort, freePorts } from "../support/processes/free-port.ts";
-import { GuardedNodes } from "../support/processes/guarded-nodes.ts";
 import { runKvnode, startKvnode } from "../support/processes/kvnode-process.ts";
+import { Nodes } from "../support/processes/nodes.ts";
 import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
 
 const credentials = new Credentials(temporaryDirectories()());
@@ -13,7 +13,7 @@ const { PEER_SECRET } = credentials.access;
 const REQUIREPASS = "plum";
 
 test("a single node admits only clients with the password, and no other node", async () => {
-  await using nodes = new GuardedNodes(credentials);
+  await using nodes = new Nodes(credentials);
   const port = freePort();
   const node = nodes.start({ REQUIREPASS, REDIS_PORT: `${port}` });
   await nodes.ready(node);
@@ -36,7 +36,7 @@ test("a single node admits only clients with the password, and no other node", a
 });
 
 test("members with different passwords form a group, and commands use the variable", async () => {
-  await using nodes = new GuardedNodes(credentials);
+  await using nodes = new Nodes(credentials);
   const passwords = [REQUIREPASS, 'a "new", longer: pässword #2', REQUIREPASS];
   const [leader, changed] = await nodes.group((at) => ({
     PEER_SECRET,

@@ -2,15 +2,15 @@
 import { afterAll, beforeAll, beforeEach, expect, test } from "bun:test";
 import { EXIT } from "#base/process/exit-code.ts";
 import { Credentials, type Holder } from "../support/processes/credentials.ts";
-import { GuardedNodes, logged } from "../support/processes/guarded-nodes.ts";
 import { type GroupNode, KVNODE_COMMAND, runKvnode } from "../support/processes/kvnode-process.ts";
+import { logged, Nodes } from "../support/processes/nodes.ts";
 import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
 
 const KEYS = ["app/a", "app/b/1", "app/b/2", "other/1"];
 
 const credentials = new Credentials(temporaryDirectories()());
-const nodes = new GuardedNodes(credentials);
+const nodes = new Nodes(credentials);
 let leader: GroupNode;
 let follower: GroupNode;
 

@@ -4,12 +4,12 @@ import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { RULES, ruleOf } from "#server/http/access/rules.ts";
 import { rulesTable } from "../../scripts/doc-tables.ts";
 import { Credentials, HOLDER_NAMES, type Holder } from "../support/processes/credentials.ts";
-import { GuardedNodes, logged } from "../support/processes/guarded-nodes.ts";
 import type { GroupNode } from "../support/processes/kvnode-process.ts";
+import { logged, Nodes } from "../support/processes/nodes.ts";
 import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
 
 const makeDirectory = temporaryDirectories();
-const nodes = new GuardedNodes(new Credentials(makeDirectory()));
+const nodes = new Nodes(new Credentials(makeDirectory()));
 const at = {} as Record<"leader" | "follower" | "worker" | "controller", GroupNode>;
 const replicas = {} as Record<"group" | "cluster", readonly GroupNode[]>;
 

@@ -14,8 +14,8 @@ import { helloOf } from "../support/data/hello.ts";
 import { statusOf } from "../support/http/raw-http.ts";
 import { Credentials } from "../support/processes/credentials.ts";
 import { freePort } from "../support/processes/free-port.ts";
-import { GuardedNodes, logged } from "../support/processes/guarded-nodes.ts";
 import type { GroupNode } from "../support/processes/kvnode-process.ts";
+import { logged, Nodes } from "../support/processes/nodes.ts";
 import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
 import { serveLocally } from "../support/stand-ins/local-server.ts";
@@ -23,10 +23,10 @@ import { serveLocally } from "../support/stand-ins/local-server.ts";
 const makeDirectory = temporaryDirectories();
 const credentials = new Credentials(makeDirectory());
 const { PEER_SECRET } = credentials.access;
-let nodes: GuardedNodes;
+let nodes: Nodes;
 
 beforeEach(() => {
-  nodes = new GuardedNodes(credentials);
+  nodes = new Nodes(credentials);
 });
 afterEach(() => nodes[Symbol.asyncDispose]());
 

@@ -5,7 +5,7 @@ import type { TLSSocket } from "node:tls";
 import { connectTo } from "#base/net/dial.ts";
 import { HttpConnection, requestTo } from "#base/net/http-connection.ts";
 import { Credentials } from "../support/processes/credentials.ts";
-import { GuardedNodes, logged } from "../support/processes/guarded-nodes.ts";
+import { logged, Nodes } from "../support/processes/nodes.ts";
 import { hasLinux } from "../support/runner/needs.ts";
 import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
@@ -13,11 +13,11 @@ import { waitUntil } from "../support/runner/wait-until.ts";
 const makeDirectory = temporaryDirectories();
 const EXPIRED = { notAfter: new Date(Date.now() - 1_000) };
 let credentials: Credentials;
-let nodes: GuardedNodes;
+let nodes: Nodes;
 
 beforeEach(() => {
   credentials = new Credentials(makeDirectory());
-  nodes = new GuardedNodes(credentials);
+  nodes = new Nodes(credentials);
 });
 afterEach(() => nodes[Symbol.asyncDispose]());
 

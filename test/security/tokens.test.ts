@@ -2,13 +2,13 @@
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { Credentials } from "../support/processes/credentials.ts";
-import { GuardedNodes } from "../support/processes/guarded-nodes.ts";
 import type { GroupNode } from "../support/processes/kvnode-process.ts";
+import { Nodes } from "../support/processes/nodes.ts";
 import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
 
 const makeDirectory = temporaryDirectories();
 const credentials = new Credentials(makeDirectory());
-const nodes = new GuardedNodes(credentials);
+const nodes = new Nodes(credentials);
 const { TOKENS_FILE } = credentials.access;
 const { write: token } = credentials.tokens;
 let node: GroupNode;

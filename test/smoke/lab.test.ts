@@ -2,13 +2,13 @@
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { call } from "../support/http/call.ts";
 import { untilReplicated } from "../support/http/until-replicated.ts";
-import { PATIENT } from "../support/processes/guarded-nodes.ts";
 import {
   type Group,
   type GroupNode,
   startGroup,
   stopAll,
 } from "../support/processes/kvnode-process.ts";
+import { PATIENT } from "../support/processes/nodes.ts";
 
 const QUORUM = 3;
 const KEYS = Array.from({ length: 10 }, (_, index) => `key-${index}`);

@@ -13,7 +13,7 @@ import {
   startKvnode,
   stopAll,
 } from "../support/processes/kvnode-process.ts";
-import type { Env } from "../support/processes/process-fleet.ts";
+import type { Env } from "../support/processes/nodes.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
 
 export interface Place {

@@ -5,8 +5,8 @@ import { copyFileSync, existsSync, readdirSync, readFileSync, renameSync, statSy
 import { join } from "node:path";
 import { directoryOf } from "../process/members/volumes.ts";
 import { HAS_ETCD, startEtcd } from "../support/processes/etcd.ts";
-import { PATIENT } from "../support/processes/guarded-nodes.ts";
 import { KVNODE_COMMAND } from "../support/processes/kvnode-process.ts";
+import { PATIENT } from "../support/processes/nodes.ts";
 import { hasReference } from "../support/processes/references.ts";
 import { byTier, LONG_SUITE } from "../support/runner/tier.ts";
 import { Contents } from "./contents.ts";

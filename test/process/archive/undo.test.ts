@@ -11,12 +11,12 @@ import {
 } from "../../support/data/redis-dataset.ts";
 import { Credentials, type Holder } from "../../support/processes/credentials.ts";
 import { HOST } from "../../support/processes/free-port.ts";
-import { GuardedNodes } from "../../support/processes/guarded-nodes.ts";
 import {
   type Finished,
   type GroupNode,
   runKvnode,
 } from "../../support/processes/kvnode-process.ts";
+import { Nodes } from "../../support/processes/nodes.ts";
 import { temporaryDirectories } from "../../support/runner/temporary-directory.ts";
 import { waitUntil } from "../../support/runner/wait-until.ts";
 import { CUT, mark, put, written } from "../../unit/tools/cli/archive/archives.ts";
@@ -217,7 +217,7 @@ test("a second run completes a large key that the first has left half written", 
 
 test("an undo needs a write token and a leader, and takes no failover for a write", async () => {
   const credentials = new Credentials(newDirectory());
-  await using nodes = new GuardedNodes(credentials);
+  await using nodes = new Nodes(credentials);
   const [first, second, third] = await nodes.group();
   const launchAs = (holder: Holder) => ({
     env: { KVNODE_TOKEN: credentials.tokens[holder], KVNODE_CA: credentials.tls.TLS_CA },

@@ -5,7 +5,6 @@ import { join } from "node:path";
 import { expectExit, REFUSED } from "../../support/checks/expect-outcome.ts";
 import { untilStatus } from "../../support/http/until-answer.ts";
 import { freePort, freePorts } from "../../support/processes/free-port.ts";
-import { logged } from "../../support/processes/guarded-nodes.ts";
 import {
   AS_REDIS_SERVER,
   isGone,
@@ -18,6 +17,7 @@ import {
 import { addressesToOpen } from "../../support/processes/lab-cluster.ts";
 import { startLocalCluster } from "../../support/processes/local-cluster.ts";
 import { startAlone } from "../../support/processes/long-command.ts";
+import { logged } from "../../support/processes/nodes.ts";
 import { temporaryDirectories } from "../../support/runner/temporary-directory.ts";
 import { waitUntil } from "../../support/runner/wait-until.ts";
 

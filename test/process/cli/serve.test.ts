@@ -2,13 +2,13 @@
 import { describe, expect, test } from "bun:test";
 import { expectExit, REFUSED } from "../../support/checks/expect-outcome.ts";
 import { freePort, freePorts } from "../../support/processes/free-port.ts";
-import { logged } from "../../support/processes/guarded-nodes.ts";
 import {
   runKvnode,
   startNode,
   stopAll,
   waitUntilReady,
 } from "../../support/processes/kvnode-process.ts";
+import { logged } from "../../support/processes/nodes.ts";
 
 describe("kvnode serve", () => {
   test("logs the parsed value of every setting", async () => {

@@ -3,7 +3,8 @@ import { call } from "../../support/http/call.ts";
 import { untilBody } from "../../support/http/until-answer.ts";
 import { freePort } from "../../support/processes/free-port.ts";
 import { type GroupNode, waitUntilReady } from "../../support/processes/kvnode-process.ts";
-import type { Env, processFleet } from "../../support/processes/process-fleet.ts";
+import type { Env } from "../../support/processes/nodes.ts";
+import type { processFleet } from "../../support/processes/process-fleet.ts";
 import { waitUntil } from "../../support/runner/wait-until.ts";
 
 export const FAST = { HEARTBEAT_INTERVAL: "200ms", HEARTBEAT_TIMEOUT: "2s" };

@@ -125,13 +125,14 @@ describe.skipIf(!HAS_ETCD)("controllers on etcd", () => {
     const leader = startController("c1", env);
     await leader.untilPrinted("controller.elected");
     const standby = startController("c2", env);
-    const place = { NODE_ID: "w1", PORT: String(freePort()), CONTROLLER: standby.url };
+    const CONTROLLER = standby.url.replace("https", "http");
+    const place = { NODE_ID: "w1", PORT: String(freePort()), CONTROLLER };
     fleet.start({ ...FAST, ...credentials.env, ...place });
     await leader.untilPrinted('"who":"(node c2)"');
     const ask = (path: string, headers = {}, body?: string) => {
       const init = { method: body ? "POST" : "GET", headers, body: body ?? null };
       const tls = { ca: credentials.authority.cert };
-      return fetch(standby.url.replace("http", "https") + path, { ...init, tls });
+      return fetch(standby.url + path, { ...init, tls });
     };
     const order = '{"worker":"w1"}';
     expect((await ask("/status")).status).toBe(401);

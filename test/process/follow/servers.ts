@@ -9,7 +9,8 @@ import {
   startKvnode,
   waitUntilReady,
 } from "../../support/processes/kvnode-process.ts";
-import { type Env, processFleet } from "../../support/processes/process-fleet.ts";
+import type { Env } from "../../support/processes/nodes.ts";
+import { processFleet } from "../../support/processes/process-fleet.ts";
 import { startRedisServer } from "../../support/processes/redis-server.ts";
 import { REFERENCES, type Reference } from "../../support/processes/references.ts";
 import { temporaryDirectories } from "../../support/runner/temporary-directory.ts";

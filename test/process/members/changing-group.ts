@@ -10,7 +10,8 @@ import {
   type GroupNode,
   runKvnode,
 } from "../../support/processes/kvnode-process.ts";
-import type { Env, processFleet } from "../../support/processes/process-fleet.ts";
+import type { Env } from "../../support/processes/nodes.ts";
+import type { processFleet } from "../../support/processes/process-fleet.ts";
 import { waitUntil } from "../../support/runner/wait-until.ts";
 
 /** With `automatic`, nodes have FAILOVER_TIMEOUT and MEMBERS. Otherwise the first has FOLLOWERS. */

@@ -6,9 +6,9 @@ import type { Dump } from "../../support/data/redis-dataset.ts";
 import { hasPrivateVolumes, PrivateVolume } from "../../support/faults/private-volume.ts";
 import { call } from "../../support/http/call.ts";
 import { Credentials } from "../../support/processes/credentials.ts";
-import { GuardedNodes, PATIENT } from "../../support/processes/guarded-nodes.ts";
 import { KVNODE_COMMAND, runKvnode } from "../../support/processes/kvnode-process.ts";
-import type { Env } from "../../support/processes/process-fleet.ts";
+import type { Env } from "../../support/processes/nodes.ts";
+import { Nodes, PATIENT } from "../../support/processes/nodes.ts";
 import { waitUntil } from "../../support/runner/wait-until.ts";
 import {
   failoverGroupOf,
@@ -213,7 +213,7 @@ test.if(hasPrivateVolumes()).each([
 
 test("a removed node with TLS, tokens and a secret asks for the rights of any backup", async () => {
   const credentials = new Credentials(newDirectory());
-  await using nodes = new GuardedNodes(credentials);
+  await using nodes = new Nodes(credentials);
   const group = await nodes.group(() => ({ ...credentials.env, DATA_DIR: newDirectory() }));
   const [leader, , node] = group;
   const write = (key: string) =>

@@ -3,8 +3,8 @@ import { describe, expect, test } from "bun:test";
 import { OK, Wire } from "../../redis/wire.ts";
 import { Credentials } from "../../support/processes/credentials.ts";
 import { freePort } from "../../support/processes/free-port.ts";
-import { GuardedNodes, PATIENT } from "../../support/processes/guarded-nodes.ts";
 import { KVNODE_COMMAND, runKvnode } from "../../support/processes/kvnode-process.ts";
+import { Nodes, PATIENT } from "../../support/processes/nodes.ts";
 import {
   failoverGroupOf,
   groupOf,
@@ -115,7 +115,7 @@ test("under redis-server, the error names the missing KVNODE_FAILOVER_TIMEOUT", 
 
 test("with TLS and tokens, the commands that kvnode status relays work as printed", async () => {
   const credentials = new Credentials(newDirectory());
-  await using nodes = new GuardedNodes(credentials);
+  await using nodes = new Nodes(credentials);
   const settings = () => ({ ...credentials.env, DATA_DIR: newDirectory() });
   const [[leader, , node], [stranger]] = [await nodes.group(settings), [nodes.start(settings())]];
   const env = { KVNODE_TOKEN: credentials.tokens.admin };

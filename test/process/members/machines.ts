@@ -6,7 +6,7 @@ import { toRdb } from "../../support/data/rdb-files.ts";
 import { launch, type Server } from "../../support/processes/beside-files.ts";
 import { freePorts, HOST } from "../../support/processes/free-port.ts";
 import { type Finished, runKvnode, stopAll } from "../../support/processes/kvnode-process.ts";
-import type { Env } from "../../support/processes/process-fleet.ts";
+import type { Env } from "../../support/processes/nodes.ts";
 import { waitUntil } from "../../support/runner/wait-until.ts";
 
 const COUNT = 5;

@@ -4,7 +4,7 @@ import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { call } from "../../support/http/call.ts";
 import { KVNODE_COMMAND, runKvnode } from "../../support/processes/kvnode-process.ts";
-import type { Env } from "../../support/processes/process-fleet.ts";
+import type { Env } from "../../support/processes/nodes.ts";
 import { runShell } from "../../support/processes/shell.ts";
 import { waitUntil } from "../../support/runner/wait-until.ts";
 import { newDirectory } from "../../upgrade/deployments.ts";

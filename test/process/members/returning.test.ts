@@ -2,7 +2,8 @@
 import { expect, test } from "bun:test";
 import { Wire } from "../../redis/wire.ts";
 import { AS_REDIS_SERVER, type GroupNode } from "../../support/processes/kvnode-process.ts";
-import { type Env, processFleet } from "../../support/processes/process-fleet.ts";
+import type { Env } from "../../support/processes/nodes.ts";
+import { processFleet } from "../../support/processes/process-fleet.ts";
 import { LONG_SUITE } from "../../support/runner/tier.ts";
 import { waitUntil } from "../../support/runner/wait-until.ts";
 import { ChangingGroup } from "./changing-group.ts";

@@ -8,7 +8,7 @@ import { canMount, mountSmallDisk, type SmallDisk } from "../../support/faults/s
 import { call } from "../../support/http/call.ts";
 import { untilBody } from "../../support/http/until-answer.ts";
 import { KVNODE_COMMAND, runKvnode } from "../../support/processes/kvnode-process.ts";
-import type { Env } from "../../support/processes/process-fleet.ts";
+import type { Env } from "../../support/processes/nodes.ts";
 import { byTier } from "../../support/runner/tier.ts";
 import { waitUntil } from "../../support/runner/wait-until.ts";
 import { placeOf, useFleets } from "../../upgrade/deployments.ts";

@@ -5,7 +5,7 @@ import { type Dump, dumpServer, fillServer } from "../../support/data/redis-data
 import { call } from "../../support/http/call.ts";
 import { untilBody, untilStatus } from "../../support/http/until-answer.ts";
 import { KVNODE_COMMAND, runKvnode } from "../../support/processes/kvnode-process.ts";
-import type { Env } from "../../support/processes/process-fleet.ts";
+import type { Env } from "../../support/processes/nodes.ts";
 import { newDirectory, singleOf } from "../../upgrade/deployments.ts";
 import type { Fleet, Place } from "../../upgrade/fleet.ts";
 import { withErrors } from "../../upgrade/stages.ts";

@@ -8,8 +8,8 @@ import { redisNodes } from "../../redis/nodes.ts";
 import { times } from "../../redis/wire.ts";
 import { untilFormed } from "../../support/http/until-answer.ts";
 import { freePort } from "../../support/processes/free-port.ts";
-import { logged } from "../../support/processes/guarded-nodes.ts";
 import type { GroupNode } from "../../support/processes/kvnode-process.ts";
+import { logged } from "../../support/processes/nodes.ts";
 import { byTier } from "../../support/runner/tier.ts";
 import { waitUntil } from "../../support/runner/wait-until.ts";
 import {

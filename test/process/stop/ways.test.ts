@@ -8,13 +8,13 @@ import { times, Wire } from "../../redis/wire.ts";
 import { untilReady } from "../../support/http/until-answer.ts";
 import { asRedisServer } from "../../support/processes/as-redis-server.ts";
 import { freePort, freePorts, HOST } from "../../support/processes/free-port.ts";
-import { logged } from "../../support/processes/guarded-nodes.ts";
 import {
   AS_REDIS_SERVER,
   KVNODE_COMMAND,
   type Launch,
   startKvnode,
 } from "../../support/processes/kvnode-process.ts";
+import { logged } from "../../support/processes/nodes.ts";
 import { byTier, LONG_SUITE } from "../../support/runner/tier.ts";
 import { waitUntil } from "../../support/runner/wait-until.ts";
 import { AS_PID_1, CAN_BE_PID_1, childOf } from "./process-one.ts";

@@ -2,8 +2,8 @@
 import { expect, test } from "bun:test";
 import { CuttingProxy } from "../../support/faults/cutting-proxy.ts";
 import { freePort } from "../../support/processes/free-port.ts";
-import { PATIENT } from "../../support/processes/guarded-nodes.ts";
 import type { GroupNode } from "../../support/processes/kvnode-process.ts";
+import { PATIENT } from "../../support/processes/nodes.ts";
 import { waitUntil } from "../../support/runner/wait-until.ts";
 import { dial, redisNodes } from "../nodes.ts";
 import { bulk, encode, times } from "../wire.ts";

@@ -8,8 +8,8 @@ import { dumpServer, fillServer, runCommands } from "../../support/data/redis-da
 import { canMount, mountSmallDisk, type SmallDisk } from "../../support/faults/small-disk.ts";
 import { start, visit } from "../../support/processes/beside-files.ts";
 import { HOST } from "../../support/processes/free-port.ts";
-import { logged } from "../../support/processes/guarded-nodes.ts";
 import { type GroupNode, runKvnode } from "../../support/processes/kvnode-process.ts";
+import { logged } from "../../support/processes/nodes.ts";
 import { startRedisServer } from "../../support/processes/redis-server.ts";
 import { hasReference, REFERENCES } from "../../support/processes/references.ts";
 import { LONG_SUITE } from "../../support/runner/tier.ts";

@@ -66,6 +66,8 @@ export interface KvnodeProcess {
   stdout(): string;
   stderr(): string;
   kill(signal: NodeJS.Signals): void;
+  /** Whether `kill` has sent it SIGSTOP, and no SIGCONT since. */
+  isFrozen(): boolean;
   /** Sends the signal, by default SIGTERM, and waits until it has exited. */
   stop(signal?: NodeJS.Signals): Promise<Finished>;
   /** Waits until either of its outputs contains the text. */
@@ -112,6 +114,7 @@ export function startKvnode(args: readonly string[], launch: Launch = {}): Kvnod
   const stdout = logFile ? inFile(logFile) : collect(child.stdout as ReadableStream);
   const stderr = errorFile ? inFile(errorFile) : collect(child.stderr as ReadableStream);
   let end: Finished | undefined;
+  let isFrozen = false;
   const finished = (async () => {
     const code = await child.exited;
     running.delete(child);
@@ -123,7 +126,11 @@ export function startKvnode(args: readonly string[], launch: Launch = {}): Kvnod
     pid: child.pid,
     stdout: stdout.text,
     stderr: stderr.text,
-    kill: (signal) => child.kill(signal),
+    kill(signal) {
+      if (signal === "SIGSTOP" || signal === "SIGCONT") isFrozen = signal === "SIGSTOP";
+      child.kill(signal);
+    },
+    isFrozen: () => isFrozen && end === undefined,
     stop(signal = "SIGTERM") {
       child.kill(signal);
       return finished;

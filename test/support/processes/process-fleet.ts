@@ -1,12 +1,8 @@
-/** Three real nodes that hold the same data: a group, or the workers of a partitioned cluster. */
+/** Nodes with JSON logs and quick timers, which are killed after each test. */
 import { afterEach } from "bun:test";
-import { untilFormed } from "../http/until-answer.ts";
 import { FAST_ROOT, temporaryDirectories } from "../runner/temporary-directory.ts";
-import { freePort, freePorts } from "./free-port.ts";
-import { type GroupNode, startNode, stopAll, waitUntilReady } from "./kvnode-process.ts";
-
-export type Env = Readonly<Record<string, string>>;
-export type Three = [GroupNode, GroupNode, GroupNode];
+import type { GroupNode } from "./kvnode-process.ts";
+import { type Env, memberSettings, Nodes, type Three } from "./nodes.ts";
 
 /** The four kinds of deployment, for `test.each`. */
 export const DEPLOYMENTS = [
@@ -18,52 +14,49 @@ export const DEPLOYMENTS = [
 
 export type Deployment = (typeof DEPLOYMENTS)[number];
 
-const COMMON = { HOST: "127.0.0.1", LOG_FORMAT: "json" };
 const CLUSTER = { PARTITIONS: "4", HEARTBEAT_INTERVAL: "250ms", HEARTBEAT_TIMEOUT: "2s" };
 
-/** Call it at the top of a test file. Its processes are killed after each test. */
-export function processFleet() {
+/** Call it at the top of a test file. `commandOf` may choose another program for a node. */
+export function processFleet(commandOf?: (env: Env) => readonly string[] | undefined) {
   const newDirectory = temporaryDirectories(FAST_ROOT);
-  const running: GroupNode[] = [];
-  afterEach(() => stopAll(running.splice(0), "SIGKILL"));
+  const nodes = new Nodes();
+  afterEach(() => nodes[Symbol.asyncDispose]());
 
-  function start(env: Env, command?: readonly string[]): GroupNode {
-    const node = startNode({ ...COMMON, ...env }, command);
-    running.push(node);
-    return node;
+  function start(env: Env, command = commandOf?.(env)): GroupNode {
+    return nodes.start({ LOG_FORMAT: "json", ...env }, command);
   }
 
-  /** Resolves when all three are ready. The first node of a group is its leader. */
-  async function startThree([kind, storage]: Deployment, env: Env = {}): Promise<Three> {
-    const ports = freePorts(3);
-    const shared = kind === "group" ? groupOf(ports) : startController();
-    const nodes = ports.map((port, index) => {
-      const place = { NODE_ID: `node${index + 1}`, PORT: String(port) };
+  /**
+   * Three nodes that hold the same data. Resolves when all are ready. The first node of a group is
+   * its leader. `shared` is for the controller of a cluster and its workers.
+   */
+  async function startThree(
+    [kind, storage]: Deployment,
+    env: Env | ((index: number) => Env) = {},
+    shared: Env = {},
+  ): Promise<Three> {
+    const places: Env[] =
+      kind === "group"
+        ? memberSettings(3).map((place) => ({ ...place, FAILOVER_TIMEOUT: "2s" }))
+        : Array(3).fill(startController(shared));
+    const three = places.map((place, index) => {
       const disk: Env = storage === "disk" ? { DATA_DIR: newDirectory() } : {};
-      return start({ ...shared, ...place, ...disk, ...env });
-    });
-    await Promise.all(nodes.map(waitUntilReady));
-    if (shared.CONTROLLER !== undefined) await untilFormed(shared.CONTROLLER);
-    return nodes as Three;
+      const own = typeof env === "function" ? env(index) : env;
+      return start({ ...place, NODE_ID: `node${index + 1}`, ...disk, ...own });
+    }) as Three;
+    await nodes.ready(...three);
+    const url = three[0].env.CONTROLLER;
+    if (url !== undefined) await nodes.placed({ url });
+    return three;
   }
 
   /** Returns the settings of its workers. */
   function startController(env: Env = {}): Env {
     const shared = { ...CLUSTER, ...env };
-    const { url } = start({
-      ...shared,
-      ROLE: "controller",
-      NODE_ID: "controller",
-      CHECK_INTERVAL: "100ms",
-      PORT: String(freePort()),
-      DATA_DIR: newDirectory(),
-    });
+    const own = { ROLE: "controller", NODE_ID: "controller", CHECK_INTERVAL: "100ms" };
+    const { url } = start({ ...shared, ...own, DATA_DIR: newDirectory() });
     return { ...shared, ROLE: "worker", CONTROLLER: url };
   }
 
-  return { start, startThree, startController, newDirectory };
-}
-
-function groupOf(ports: readonly number[]): Env {
-  return { MEMBERS: ports.map((port) => `127.0.0.1:${port}`).join(), FAILOVER_TIMEOUT: "2s" };
+  return { nodes, start, startThree, startController, newDirectory };
 }
