@@ -117,7 +117,7 @@ async function measureRedis(run: Run, keys: number): Promise<Measured> {
   for (const port of [primary, replica]) {
     const flags = ["--maxmemory-policy", "allkeys-lru", "--repl-diskless-sync-delay", "0"];
     if (port === replica) flags.push("--replicaof", HOST, String(primary));
-    processes.start(`redis${port}`, redisCommand({ port, directory, flags }));
+    processes.startProgram(`redis${port}`, redisCommand({ port, directory, flags }));
   }
   await processes.until("Redis and its replica to start", async () => {
     return /link_status:up/.test(await ask<string>(replica, "INFO").catch(() => ""));

@@ -3,6 +3,7 @@ import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import type { FollowerStatus, NodeStatus } from "#core/contracts/api/status.ts";
 import { blockFilesIn } from "#core/storage/database/data-directory.ts";
+import { findLeader } from "../../test/support/http/find-leader.ts";
 import { freePorts, HOST } from "../../test/support/processes/free-port.ts";
 import type { WaitOptions } from "../../test/support/runner/wait-until.ts";
 import { BenchError } from "../runner/bench-error.ts";
@@ -47,7 +48,6 @@ export class Group {
   /** The URLs at which the nodes reach each other. */
   readonly #members: readonly string[];
   readonly #processes: Processes;
-  readonly #paused = new Set<number>();
   readonly [Symbol.asyncDispose] = () => this.stop();
 
   private constructor(options: GroupOptions) {
@@ -92,7 +92,11 @@ export class Group {
 
   /** URLs of the nodes that are running and not paused. */
   get active(): readonly string[] {
-    return this.running.flatMap((slot) => (this.#paused.has(slot) ? [] : this.addressOf(slot)));
+    return this.#awake.map((slot) => this.addressOf(slot));
+  }
+
+  get #awake(): readonly number[] {
+    return this.running.filter((slot) => !this.#processes.processOf(this.#nameOf(slot)).isFrozen());
   }
 
   /** The IDs of the running processes, in slot order. */
@@ -101,7 +105,7 @@ export class Group {
   }
 
   processIdOf(slot: number): number {
-    return this.#processes.idOf(this.#nameOf(slot));
+    return this.#processes.processOf(this.#nameOf(slot)).pid;
   }
 
   /** Undefined for in-memory nodes. */
@@ -123,13 +127,8 @@ export class Group {
   /** Waits until an active node leads, and returns the one with the highest epoch. */
   findLeader(): Promise<NodeStatus & { readonly slot: number }> {
     return this.until("a leader", async () => {
-      let found: (NodeStatus & { slot: number }) | undefined;
-      for (const slot of this.running.filter((each) => !this.#paused.has(each))) {
-        const status = await this.statusOf(slot);
-        if (status?.role !== "leader" || status.epoch <= (found?.epoch ?? 0)) continue;
-        found = { ...status, slot };
-      }
-      return found;
+      const found = await findLeader(this.#awake, (slot) => this.statusOf(slot));
+      return found && { ...found.status, slot: found.node };
     });
   }
 
@@ -187,19 +186,17 @@ export class Group {
   }
 
   /** Sends SIGTERM and waits for the nodes to exit. */
-  end(slots: readonly number[]): Promise<void> {
-    return this.#processes.end(slots.map((slot) => this.#nameOf(slot)));
+  async end(slots: readonly number[]): Promise<void> {
+    await this.#processes.end(slots.map((slot) => this.#nameOf(slot)));
   }
 
   /** Sends SIGSTOP: the node keeps its connections open but does nothing. */
   pause(slot: number): void {
-    this.#paused.add(slot);
-    this.#processes.signal(this.#nameOf(slot), "SIGSTOP");
+    this.#processes.freeze(this.#nameOf(slot));
   }
 
   resume(slot: number): void {
-    this.#paused.delete(slot);
-    this.#processes.signal(this.#nameOf(slot), "SIGCONT");
+    this.#processes.thaw(this.#nameOf(slot));
   }
 
   /** Removes the data directories of these nodes, which must not be running. */
@@ -227,7 +224,7 @@ export class Group {
   }
 
   stop(): Promise<void> {
-    return this.#processes.stop();
+    return this.#processes[Symbol.asyncDispose]();
   }
 
   #nameOf(slot: number): string {

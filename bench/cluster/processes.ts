@@ -1,6 +1,6 @@
 /**
- * The named processes of one system under test, on the launcher of the tests. They are killed when
- * this process exits.
+ * The processes of one system under test: the `Nodes` of the tests, with log files. They are killed
+ * when this process exits.
  */
 import { existsSync, mkdirSync, renameSync } from "node:fs";
 import { join, resolve } from "node:path";
@@ -9,15 +9,13 @@ import { STOP_WITH_STDIN } from "#tools/cli/parent.ts";
 import { RUNTIME_ENVIRONMENT } from "#tools/lab/cluster/runtime-environment.ts";
 import { HOST } from "../../test/support/processes/free-port.ts";
 import {
+  type Finished,
   KVNODE_COMMAND,
-  type KvnodeProcess,
   startKvnode,
-  stopAll,
 } from "../../test/support/processes/kvnode-process.ts";
+import { type Env, Nodes } from "../../test/support/processes/nodes.ts";
 import { type WaitOptions, waitUntil } from "../../test/support/runner/wait-until.ts";
 import { BenchError } from "../runner/bench-error.ts";
-
-type Environment = Readonly<Record<string, string>>;
 
 const EXECUTABLE = resolve(import.meta.dir, "../../dist/kvnode");
 /** Fixed, because it is the precision of every time that ends with a wait. */
@@ -37,22 +35,21 @@ export function nodeCommand(): { words: readonly string[]; name: string } {
   return { words: KVNODE_COMMAND, name: "bun src/main.ts (not compiled)" };
 }
 
-export class Processes {
+export class Processes extends Nodes {
   readonly #logDirectory: string;
-  readonly #running = new Map<string, KvnodeProcess>();
   readonly #starts = new Map<string, number>();
-  readonly [Symbol.asyncDispose] = () => this.stop();
   readonly #killAll = () => {
-    for (const child of this.#running.values()) child.kill("SIGKILL");
+    for (const name of this.names) this.processOf(name).kill("SIGKILL");
   };
 
   constructor(logDirectory: string) {
+    super();
     this.#logDirectory = logDirectory;
     process.on("exit", this.#killAll);
   }
 
   /** Starts any program, which logs to NAME.log. */
-  start(name: string, words: readonly string[], env: Environment = {}): void {
+  startProgram(name: string, words: readonly string[], env: Env = {}): void {
     mkdirSync(this.#logDirectory, { recursive: true });
     const logFile = join(this.#logDirectory, `${name}.log`);
     const starts = this.#starts.get(name) ?? 0;
@@ -61,11 +58,11 @@ export class Processes {
     if (starts > 0) renameSync(logFile, `${logFile}.${starts}`);
     // Ctrl-C must not reach the child before the results are written.
     const launch = { env, logFile, cwd: process.cwd(), detached: true };
-    this.#running.set(name, startKvnode(words, { ...launch, command: EXIT_WITH_PARENT }));
+    this.add(name, startKvnode(words, { ...launch, command: EXIT_WITH_PARENT }));
   }
 
   /** Starts a node with only these settings. */
-  startNode(name: string, settings: Environment, executable?: string): void {
+  startNode(name: string, settings: Env, executable?: string): void {
     const inherited = { ...process.env } as Record<string, string>;
     // A setting in the caller's shell must not change what is measured.
     for (const setting of settingNames()) {
@@ -81,46 +78,24 @@ export class Processes {
       ...settings,
       [STOP_WITH_STDIN]: "1",
     };
-    this.start(name, [...words, "serve"], env);
+    this.startProgram(name, [...words, "serve"], env);
   }
 
-  /** In start order. */
-  get names(): readonly string[] {
-    return [...this.#running.keys()];
+  /** Kills those that take too long. */
+  override async end(names: readonly string[], signal?: NodeJS.Signals): Promise<Finished[]> {
+    const late = setTimeout(() => void super.end(names, "SIGKILL"), STOP_MS_MAX);
+    return await super.end(names, signal).finally(() => clearTimeout(late));
   }
 
-  idOf(name: string): number {
-    const child = this.#running.get(name);
-    if (child === undefined) throw new BenchError(`There is no process ${name}.`);
-    return child.pid;
-  }
-
-  signal(name: string, signal: "SIGSTOP" | "SIGCONT"): void {
-    this.#running.get(name)?.kill(signal);
-  }
-
-  /** Sends SIGKILL to all at once and waits for them to exit. */
-  async kill(names: readonly string[]): Promise<void> {
-    await stopAll(this.#forget(names), "SIGKILL");
-  }
-
-  /** Sends SIGTERM and waits for them to exit; kills those that take too long. */
-  async end(names: readonly string[]): Promise<void> {
-    const children = this.#forget(names);
-    const late = setTimeout(() => void stopAll(children, "SIGKILL"), STOP_MS_MAX);
-    await stopAll(children);
-    clearTimeout(late);
-  }
-
-  async stop(): Promise<void> {
-    await this.kill(this.names);
+  override async [Symbol.asyncDispose](): Promise<void> {
+    await super[Symbol.asyncDispose]();
     process.off("exit", this.#killAll);
   }
 
   /** Throws BenchError with the process's error message if one has exited unexpectedly. */
   check(): void {
-    for (const [name, child] of this.#running) {
-      const end = child.ended();
+    for (const name of this.names) {
+      const end = this.processOf(name).ended();
       if (end === undefined) continue;
       const [reason] = `${end.stderr}\n${end.stdout}`.trim().split("\n");
       const log = join(this.#logDirectory, `${name}.log`);
@@ -137,11 +112,5 @@ export class Processes {
       if (error instanceof BenchError) throw error;
       throw new BenchError(`The benchmark ${(error as Error).message}. See ${this.#logDirectory}.`);
     }
-  }
-
-  #forget(names: readonly string[]): KvnodeProcess[] {
-    const children = names.flatMap((name) => this.#running.get(name) ?? []);
-    for (const name of names) this.#running.delete(name);
-    return children;
   }
 }

@@ -130,7 +130,7 @@ export class PartitionedCluster {
 
   /** Kills all processes and removes their data. */
   async stop(): Promise<void> {
-    await this.#processes.stop();
+    await this.#processes[Symbol.asyncDispose]();
     await rm(this.options.directory, { recursive: true, force: true });
   }
 

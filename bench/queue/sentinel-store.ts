@@ -32,7 +32,7 @@ class SentinelStore implements Store {
   readonly #sentinels = freePorts(3);
   readonly endpoint = { host: HOST, ports: this.#sentinels, sentinelName: NAME };
   #primary = this.#nodes[0] ?? 0;
-  readonly [Symbol.asyncDispose] = () => this.#processes.stop();
+  readonly [Symbol.asyncDispose] = () => this.#processes[Symbol.asyncDispose]();
 
   constructor(options: StoreOptions) {
     this.#options = options;
@@ -71,12 +71,12 @@ class SentinelStore implements Store {
     const name = `redis-server-${failed}`;
     if (fault === "kill") await this.#processes.kill([name]);
     else {
-      this.#processes.signal(name, "SIGSTOP");
+      this.#processes.freeze(name);
       await Bun.sleep(FREEZE_TIMEOUTS * this.#options.timeoutMs);
     }
     await this.#untilAgreed("a new primary", ({ port }) => port !== this.#announced.get(failed));
     if (fault === "kill") this.#startNode(failed);
-    else this.#processes.signal(name, "SIGCONT");
+    else this.#processes.thaw(name);
     await this.#untilReplicating();
     return at;
   }
@@ -109,7 +109,7 @@ class SentinelStore implements Store {
       [`bind ${HOST}`, `port ${port}`, `dir "${directory}"`, ...lines].join("\n"),
     );
     const mode = program === "redis-sentinel" ? ["--sentinel"] : [];
-    this.#processes.start(`${program}-${port}`, ["redis-server", file, ...mode]);
+    this.#processes.startProgram(`${program}-${port}`, ["redis-server", file, ...mode]);
   }
 
   /** Waits until all Sentinels name the same primary, and `accept` accepts their views. */

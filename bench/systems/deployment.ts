@@ -43,12 +43,12 @@ export interface DeployOptions {
 
 /** The members that are the same for every system other than kvnode. */
 export function fromProcesses(processes: Processes, names = () => processes.names) {
-  const processIds = () => names().map((name) => processes.idOf(name));
+  const processIds = () => names().map((name) => processes.processOf(name).pid);
   return {
     processIds,
     usage: async () => processIds().map(readUsage),
     check: () => processes.check(),
-    [Symbol.asyncDispose]: () => processes.stop(),
+    [Symbol.asyncDispose]: () => processes[Symbol.asyncDispose](),
   };
 }
 

@@ -23,7 +23,7 @@ export async function startEtcd(members: number, options: DeployOptions): Promis
   for (const [index, port] of clientPorts.entries()) {
     const name = `etcd${index}`;
     const url = `http://${HOST}:${port}`;
-    processes.start(name, [
+    processes.startProgram(name, [
       ...["etcd", "--name", name, "--data-dir", join(options.directory, name)],
       ...["--listen-client-urls", url, "--advertise-client-urls", url],
       ...["--listen-peer-urls", peerUrl(index), "--initial-advertise-peer-urls", peerUrl(index)],

@@ -42,7 +42,7 @@ export async function startRedis(
       ...["--repl-diskless-sync", "yes", "--repl-diskless-sync-delay", "0"],
       ...(index === 0 ? [] : ["--replicaof", HOST, String(replicationPort)]),
     ];
-    processes.start(`redis${index}`, redisCommand({ port, directory, program, flags }));
+    processes.startProgram(`redis${index}`, redisCommand({ port, directory, program, flags }));
   };
   const untilReady = () =>
     processes.until("Redis and its replicas to start", async () => {
@@ -57,7 +57,8 @@ export async function startRedis(
   return {
     ...fromProcesses(processes, () => ports.map((_, index) => `redis${index}`)),
     [Symbol.asyncDispose]: () => running.disposeAsync(),
-    usage: () => Promise.all(ports.map((port, at) => usageOf(port, processes.idOf(`redis${at}`)))),
+    usage: () =>
+      Promise.all(ports.map((port, at) => usageOf(port, processes.processOf(`redis${at}`).pid))),
     async takeDown(slots, outage) {
       for (const slot of slots) {
         const port = ports[slot] ?? 0;

@@ -61,7 +61,7 @@ export async function startServer(
     new Processes(join(session.bench.logDirectory, `${configuration}-${disk}`)),
   );
   const place = ["--bind", HOST, "--port", `${target.port}`, "--dir", directory];
-  processes.start(system, [...(slowDisk?.prefix ?? []), ...command, ...place, ...args]);
+  processes.startProgram(system, [...(slowDisk?.prefix ?? []), ...command, ...place, ...args]);
   const isReady = async () => signal.aborted || (await ask<number>(target.port, "DBSIZE")) >= 0;
   await processes.until(`${system} to start`, isReady, {
     timeoutMs: START_MS_MAX,
@@ -74,7 +74,7 @@ export async function startServer(
     [Symbol.asyncDispose]: () => running.disposeAsync(),
     system,
     target,
-    processId: processes.idOf(system),
+    processId: processes.processOf(system).pid,
     directory,
     slowDisk,
     saves: saves(configuration),

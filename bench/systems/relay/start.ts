@@ -43,7 +43,7 @@ export async function startRelay(
     const [role, ...peers] =
       slot === 0 ? [protocol, quorum, ...peerPorts.slice(1)] : ["follower", 1, peerPorts[0]];
     const command = [process.execPath, SCRIPT, role, port, port + 1, ...peers].map(String);
-    processes.start(`relay${slot}`, command, RUNTIME_ENVIRONMENT);
+    processes.startProgram(`relay${slot}`, command, RUNTIME_ENVIRONMENT);
   }
   async function connect(point: ResolvedPoint): ReturnType<Deployment["connect"]> {
     const request = { method: "PUT", body: JSON.stringify(shapeOf(point, quorum)) };
