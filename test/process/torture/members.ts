@@ -1,6 +1,8 @@
 /** The six nodes of a group under test, which can be killed, paused, wiped and restarted. */
 import { join } from "node:path";
+import { findLeader } from "../../support/http/find-leader.ts";
 import { freePorts } from "../../support/processes/free-port.ts";
+import { type Env, Nodes } from "../../support/processes/nodes.ts";
 import { waitUntil } from "../../support/runner/wait-until.ts";
 import { NodeLogs } from "./node-logs.ts";
 import { RestartableNode, type RestartableNodeOptions } from "./restartable-node.ts";
@@ -15,7 +17,7 @@ export interface MembersOptions {
   readonly directory: string;
   readonly durable: boolean;
   /** Settings for all nodes. */
-  readonly env: Readonly<Record<string, string>>;
+  readonly env: Env;
   /** Data directories outside `directory`, by member number. */
   readonly elsewhere?: ReadonlyMap<number, string>;
   /** One per member; six local ports by default. */
@@ -27,7 +29,7 @@ export interface MembersOptions {
 /** Where a node runs. */
 export interface Place {
   /** HOST, PORT and, if the other nodes reach it by name, ADDRESS. */
-  readonly env: Readonly<Record<string, string>>;
+  readonly env: Env;
   /** For example `node1:6200`. */
   readonly host: string;
   /** See RestartableNodeOptions. */
@@ -94,6 +96,7 @@ export class Members {
     this.durable = durable;
     this.writeQuorum = writeQuorum;
     const followers = places.slice(1).map(({ host }) => host);
+    const nodes = new Nodes();
     this.all = places.map((place, number) => {
       const data = options.elsewhere?.get(number) ?? join(directory, `node${number}`);
       const env = {
@@ -110,7 +113,7 @@ export class Members {
         count(this.#seen, end.stdout);
         this.logs.ended(id, end, wanted);
       };
-      return new Member(number, { env, ended, through: place.through ?? [] });
+      return new Member(number, { nodes, env, ended, through: place.through ?? [] });
     });
   }
 
@@ -152,12 +155,7 @@ export class Members {
 
   /** Returns the reachable leader with the highest epoch, if there is one. */
   async leader(): Promise<Member | undefined> {
-    const statuses = await Promise.all(
-      this.all.map(async (member) => ({ member, status: await member.status() })),
-    );
-    const leading = statuses.filter(({ status }) => status?.role === "leader");
-    leading.sort((one, other) => (other.status?.epoch ?? 0) - (one.status?.epoch ?? 0));
-    return leading[0]?.member;
+    return (await findLeader(this.all, (member) => member.status()))?.node;
   }
 
   /** Counts how often a node became leader and how often one was fenced, across restarts. */

@@ -6,13 +6,16 @@ import {
   type KvnodeProcess,
   startKvnode,
 } from "../../support/processes/kvnode-process.ts";
+import type { Env, Nodes } from "../../support/processes/nodes.ts";
 import { waitUntil } from "../../support/runner/wait-until.ts";
 
 /** The default timeout of a request. */
 const REQUEST_MS_MAX = 2_000;
 
 export interface RestartableNodeOptions {
-  readonly env: Readonly<Record<string, string>>;
+  /** Runs its processes, under its NODE_ID. */
+  readonly nodes: Nodes;
+  readonly env: Env;
   /** An optional command prefix, such as `ip netns exec node1`. */
   readonly through?: readonly string[];
   /** The program to run instead of `kvnode serve`. */
@@ -29,9 +32,7 @@ export class RestartableNode {
   /** The data directory; undefined in memory mode. */
   readonly directory: string | undefined;
   readonly #options: RestartableNodeOptions;
-  #process: KvnodeProcess | undefined;
-  #wanted = false;
-  #paused = false;
+  readonly #nodes: Nodes;
 
   constructor(options: RestartableNodeOptions) {
     const { env } = options;
@@ -40,6 +41,11 @@ export class RestartableNode {
     this.redisPort = Number(env.REDIS_PORT);
     this.directory = env.DATA_DIR;
     this.#options = options;
+    this.#nodes = options.nodes;
+  }
+
+  get #process(): KvnodeProcess | undefined {
+    return this.#nodes.running(this.id);
   }
 
   get pid(): number | undefined {
@@ -52,7 +58,7 @@ export class RestartableNode {
 
   /** Whether the process is running and not paused. */
   get awake(): boolean {
-    return this.running && !this.#paused;
+    return this.#process?.isFrozen() === false;
   }
 
   /** The output of the current process so far. */
@@ -64,13 +70,8 @@ export class RestartableNode {
     if (this.#process !== undefined) return;
     const { env, through = [], command = [...KVNODE_COMMAND, "serve"] } = this.#options;
     const process = startKvnode([], { env, command: [...through, ...command] });
-    this.#process = process;
-    this.#wanted = false;
-    void process.finished.then((end) => {
-      if (this.#process !== process) return;
-      this.#process = undefined;
-      this.#paused = false;
-      this.#options.ended(this.id, end, this.#wanted);
+    void this.#nodes.add(this.id, process).finished.then((end) => {
+      this.#options.ended(this.id, end, !this.#nodes.names.includes(this.id));
     });
   }
 
@@ -82,23 +83,21 @@ export class RestartableNode {
 
   /** Sends SIGKILL and waits for the process to exit. */
   async kill(): Promise<void> {
-    await this.#end("SIGKILL");
+    await this.#nodes.kill([this.id]);
   }
 
   /** Sends SIGTERM and waits for the process to exit. */
   async stop(): Promise<void> {
     this.resume();
-    await this.#end("SIGTERM");
+    await this.#nodes.end([this.id]);
   }
 
   pause(): void {
-    this.#process?.kill("SIGSTOP");
-    this.#paused = this.running;
+    this.#nodes.freeze(this.id);
   }
 
   resume(): void {
-    this.#process?.kill("SIGCONT");
-    this.#paused = false;
+    this.#nodes.thaw(this.id);
   }
 
   /** Deletes the data directory. Does nothing while the node is running. */
@@ -122,13 +121,5 @@ export class RestartableNode {
       const reason = cause instanceof Error ? cause.message : String(cause);
       throw new Error(`${method} ${path} on ${this.id} failed: ${reason}`, { cause });
     }
-  }
-
-  async #end(signal: NodeJS.Signals): Promise<void> {
-    const process = this.#process;
-    if (process === undefined) return;
-    this.#wanted = true;
-    process.kill(signal);
-    await process.finished;
   }
 }

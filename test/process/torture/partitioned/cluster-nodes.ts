@@ -6,10 +6,11 @@
 import { join } from "node:path";
 import type { ControllerStatus } from "#core/contracts/api/status.ts";
 import { freePorts } from "../../../support/processes/free-port.ts";
+import { type Env, Nodes } from "../../../support/processes/nodes.ts";
 import { waitUntil } from "../../../support/runner/wait-until.ts";
 import { onLoopback, type Place } from "../members.ts";
 import { NodeLogs } from "../node-logs.ts";
-import { RestartableNode } from "../restartable-node.ts";
+import { RestartableNode, type RestartableNodeOptions } from "../restartable-node.ts";
 import { Gate } from "./gate.ts";
 
 /** The number of workers that the controller expects, not counting the extra one. */
@@ -28,7 +29,7 @@ export interface Settings {
   /** Whether to write large values, which slow down partition moves. */
   readonly ballast: boolean;
   /** Additional settings for the workers. */
-  readonly env: Readonly<Record<string, string>>;
+  readonly env: Env;
   /** The default is so short that a busy machine causes failovers of its own. */
   readonly heartbeatTimeout?: string;
 }
@@ -88,11 +89,14 @@ export class ClusterNodes {
       REPLICAS: String(settings.replicas),
       WRITE_QUORUM: String(settings.writeQuorum),
     };
-    const node = (id: string, place: Place, env: Readonly<Record<string, string>>) =>
+    const nodes = new Nodes();
+    const ended: RestartableNodeOptions["ended"] = (...end) => this.logs.ended(...end);
+    const node = (id: string, place: Place, env: Env) =>
       new RestartableNode({
+        nodes,
         env: { NODE_ID: id, ...common, ...place.env, ...env },
         through: place.through ?? [],
-        ended: (...end) => this.logs.ended(...end),
+        ended,
       });
     const dataOf = (id: string) => elsewhere?.get(id) ?? join(directory, id);
     const controller = (id: string, place: Place) =>
@@ -110,7 +114,10 @@ export class ClusterNodes {
     this.controller = controller("controller", all[0] as Place);
     this.withEtcd =
       secondPlace && etcdPlace
-        ? [controller("controller2", secondPlace), etcdAt(etcdPlace, dataOf("etcd"), this.logs)]
+        ? [
+            controller("controller2", secondPlace),
+            etcdAt(etcdPlace, dataOf("etcd"), { nodes, ended }),
+          ]
         : [];
     const workers = workerPlaces.map((place, index) =>
       node(`worker${index + 1}`, place, {
@@ -197,8 +204,13 @@ export class ClusterNodes {
 }
 
 /** A single member. Its default peer port is free, because it has its own network namespace. */
-function etcdAt(place: Place, directory: string, logs: NodeLogs): RestartableNode {
+function etcdAt(
+  place: Place,
+  directory: string,
+  owner: Pick<RestartableNodeOptions, "nodes" | "ended">,
+) {
   return new RestartableNode({
+    ...owner,
     env: { NODE_ID: "etcd", ...place.env },
     through: place.through ?? [],
     command: [
@@ -207,6 +219,5 @@ function etcdAt(place: Place, directory: string, logs: NodeLogs): RestartableNod
       `--listen-client-urls=http://0.0.0.0:${place.env.PORT}`,
       `--advertise-client-urls=http://${place.host}`,
     ],
-    ended: (...end) => logs.ended(...end),
   });
 }
