@@ -5,17 +5,11 @@
  * There is one group (a leader, two followers, and a third follower played by this process), and
  * one follower without a group, which the fuzzer may lead.
  */
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { rmSync } from "node:fs";
 import { pathOfKey } from "#server/http/request/path.ts";
 import { freePorts } from "../support/processes/free-port.ts";
-import {
-  endProcesses,
-  type GroupNode,
-  startNode,
-  waitUntilReady,
-} from "../support/processes/kvnode-process.ts";
+import type { GroupNode } from "../support/processes/kvnode-process.ts";
+import { addressesOf, type Env, Nodes } from "../support/processes/nodes.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
 import { HostileFollower } from "./hostile-follower.ts";
 
@@ -36,6 +30,7 @@ type Dump = Readonly<Record<string, unknown>>;
 export type NodeName = "leader" | "follower1" | "follower2" | "lone";
 
 const GROUP = ["leader", "follower1", "follower2"] as const;
+const NAMES = [...GROUP, "lone"] as const;
 
 /** The marker in a fuzzed write's key or value: `~000000007919~`. */
 const MARK = /~\d{12}~/g;
@@ -48,14 +43,13 @@ type Ports = readonly [number, number, number, number];
 export class Arena {
   readonly hostile: HostileFollower;
   readonly #ports: Ports;
-  #nodes = new Map<NodeName, GroupNode>();
+  readonly #nodes = new Nodes();
   /** The listing of the initial keys, which must never change. */
   #initialKeys = "";
   #marks = 0;
   /** Markers of refused writes, which must not appear anywhere. */
   readonly #refused = new Set<string>();
   #spoiled = false;
-  #directory = "";
 
   private constructor(ports: readonly number[]) {
     this.hostile = new HostileFollower();
@@ -71,8 +65,7 @@ export class Arena {
 
   async stop(): Promise<void> {
     this.hostile.stop();
-    await endProcesses();
-    rmSync(this.#directory, { recursive: true, force: true });
+    await this.#nodes[Symbol.asyncDispose]();
   }
 
   /**
@@ -81,11 +74,9 @@ export class Arena {
    */
   async restart(name: NodeName, options: { readonly blank: boolean }): Promise<void> {
     const before = this.node(name);
-    before.kill("SIGKILL");
-    await before.finished;
+    await before.stop("SIGKILL");
     if (options.blank) rmSync(before.env.DATA_DIR ?? "", { recursive: true, force: true });
-    const node = startNode(before.env);
-    this.#nodes.set(name, node);
+    const node = this.#nodes.restart(name);
     const started = async () => node.ended() || (await fetch(`${node.url}/health`)).ok;
     await waitUntil(started, { what: `${name} to start again`, intervalMs: 5 });
     if (node.ended()) throw new Finding(`${name} did not start: ${node.stderr()}`);
@@ -95,12 +86,12 @@ export class Arena {
   async checkRestart(): Promise<void> {
     await this.restart("lone", { blank: false });
     await this.restart("follower1", { blank: false });
-    await waitUntilReady(this.node("follower1"));
+    await this.#nodes.ready(this.node("follower1"));
     await this.checkGroup();
   }
 
   node(name: NodeName): GroupNode {
-    return this.#nodes.get(name) as GroupNode;
+    return this.#nodes.processOf(name) as GroupNode;
   }
 
   portOf(name: NodeName): number {
@@ -114,10 +105,10 @@ export class Arena {
 
   /** Restarts all nodes if an earlier case has crashed or broken one. */
   async revive(): Promise<void> {
-    const died = [...this.#nodes.values()].some((node) => node.ended());
+    const died = NAMES.some((name) => this.node(name).ended());
     if (!died && !this.#spoiled) return;
     this.#spoiled = false;
-    await endProcesses();
+    await this.#nodes[Symbol.asyncDispose]();
     await this.#startNodes();
   }
 
@@ -133,7 +124,7 @@ export class Arena {
 
   /** Throws a Finding unless every node is running and responds. */
   async checkAlive(): Promise<void> {
-    await Promise.all([...this.#nodes.keys()].map((name) => this.read(name, "/health")));
+    await Promise.all(NAMES.map((name) => this.read(name, "/health")));
   }
 
   /** Throws a Finding unless the group has converged on the right data. Also cleans up. */
@@ -166,7 +157,7 @@ export class Arena {
   /** Resident memory and JavaScript heap of each node, in bytes. */
   async memory(): Promise<Map<NodeName, { rss: number; heap: number }>> {
     const sizes = new Map<NodeName, { rss: number; heap: number }>();
-    for (const name of this.#nodes.keys()) {
+    for (const name of NAMES) {
       const text = await this.read(name, "/metrics");
       const read = (metric: string) =>
         Number(new RegExp(`^${metric} (\\S+)`, "m").exec(text)?.[1] ?? 0);
@@ -180,7 +171,8 @@ export class Arena {
 
   /** Throws a Finding if a node has logged an internal error. */
   checkLogs(): void {
-    for (const [name, node] of this.#nodes) {
+    for (const name of NAMES) {
+      const node = this.node(name);
       const text = node.stdout() + node.stderr();
       const fault = /^.*(http\.failed|kvnode: internal error).*$/m.exec(text)?.[0];
       if (fault !== undefined) throw new Finding(`${name} logged: ${fault.slice(0, 2_000)}`);
@@ -190,45 +182,26 @@ export class Arena {
   async #startNodes(): Promise<void> {
     const [leaderPort, ...ports] = this.#ports;
     this.hostile.rest();
-    if (this.#directory !== "") rmSync(this.#directory, { recursive: true, force: true });
-    this.#directory = mkdtempSync(join(tmpdir(), "kvnode-fuzz-"));
     const common = {
-      HOST: "127.0.0.1",
       CLUSTER,
       LOG_FORMAT: "json",
       LOG_LEVEL: "error",
       MAX_VALUE_BYTES: String(MAX_VALUE_BYTES),
     };
-    const disk = (name: NodeName) => ({ DATA_DIR: join(this.#directory, name) });
-    const follower = (name: NodeName, port: number) =>
-      startNode({
-        ...common,
-        ROLE: "follower",
-        NODE_ID: name,
-        PORT: String(port),
-        // One node runs in memory, to cover both storage modes.
-        ...(name === "follower2" ? {} : disk(name)),
-      });
-    this.#nodes = new Map<NodeName, GroupNode>([
-      ["follower1", follower("follower1", ports[0])],
-      ["follower2", follower("follower2", ports[1])],
-      ["lone", follower("lone", ports[2])],
-      [
-        "leader",
-        startNode({
-          ...common,
-          ...disk("leader"),
-          ROLE: "leader",
-          NODE_ID: "leader",
-          PORT: String(leaderPort),
-          WRITE_QUORUM: String(CONFIG.writeQuorum),
-          FOLLOWERS: [ports[0], ports[1], this.hostile.port]
-            .map((port) => `127.0.0.1:${port}`)
-            .join(","),
-        }),
-      ],
-    ]);
-    for (const name of GROUP) await waitUntilReady(this.node(name));
+    const start = (NODE_ID: NodeName, port: number, role: Env = { ROLE: "follower" }) => {
+      // One node runs in memory, to cover both storage modes.
+      const disk = NODE_ID !== "follower2" && { DATA_DIR: this.#nodes.newDirectory() };
+      this.#nodes.start({ ...common, ...role, ...disk, NODE_ID, PORT: String(port) });
+    };
+    start("follower1", ports[0]);
+    start("follower2", ports[1]);
+    start("lone", ports[2]);
+    start("leader", leaderPort, {
+      ROLE: "leader",
+      WRITE_QUORUM: String(CONFIG.writeQuorum),
+      FOLLOWERS: addressesOf([ports[0], ports[1], this.hostile.port]),
+    });
+    await this.#nodes.ready(...GROUP.map((name) => this.node(name)));
     await this.#writeStanding();
     this.#refused.clear();
   }

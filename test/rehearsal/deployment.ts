@@ -14,14 +14,12 @@ import {
   type KvnodeProcess,
   startKvnode,
 } from "../support/processes/kvnode-process.ts";
-import { Nodes } from "../support/processes/nodes.ts";
+import { type Env, Nodes } from "../support/processes/nodes.ts";
 import { FAST_ROOT } from "../support/runner/temporary-directory.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
 import { eventually } from "./eventually.ts";
 import { type MachineId, WideNetwork } from "./network.ts";
 import { HANG_MS, type Kind, type Size, settingsOf } from "./size.ts";
-
-type Env = Readonly<Record<string, string>>;
 
 /** A place for a node. It keeps its addresses and its directory when the process is replaced. */
 export interface Machine {
@@ -56,7 +54,6 @@ export class Deployment implements AsyncDisposable {
   readonly #nodes: Nodes;
   readonly #env: Env;
   readonly #startMs = performance.now();
-  readonly #running = new Map<Machine, GroupNode>();
 
   constructor({ kind, size, isWide, env }: Plan) {
     this.kind = kind;
@@ -86,9 +83,7 @@ export class Deployment implements AsyncDisposable {
     const address = this.network && { ADDRESS: machine.url };
     const place = { NODE_ID: machine.id, PORT: new URL(machine.localUrl).port, ...address };
     const env = { ...this.credentials.env, ...this.#env, ...place, DATA_DIR: machine.directory };
-    const node = this.#nodes.start({ ...env, ...this.#roleOf(machine) });
-    this.#running.set(machine, node);
-    this.history.push(node);
+    this.history.push(this.#nodes.start({ ...env, ...this.#roleOf(machine) }));
   }
 
   async startAll(): Promise<void> {
@@ -102,8 +97,8 @@ export class Deployment implements AsyncDisposable {
     await this.untilBalanced();
   }
 
-  processOf(machine: Machine): GroupNode {
-    return this.#running.get(machine) ?? assert.fail(`${machine.id} was never started`);
+  processOf({ id }: Machine): KvnodeProcess {
+    return this.#nodes.processOf(id);
   }
 
   /** Where the node keeps its own files. */
@@ -122,13 +117,8 @@ export class Deployment implements AsyncDisposable {
 
   /** Waits until the probe succeeds. Fails at once if the node exits. */
   async until(machine: Machine, probe: "/health" | "/ready"): Promise<void> {
-    const node = this.processOf(machine);
-    const succeeds = async () => {
-      const { status, text } = await this.#nodes.ask(node, `GET ${probe}`);
-      assert.equal(status, 200, text);
-      return true;
-    };
-    await node.until(succeeds, { what: `${probe} of ${machine.id}`, timeoutMs: HANG_MS });
+    const node = { ...this.processOf(machine), url: machine.localUrl };
+    await this.#nodes.untilOk(node, probe, { timeoutMs: HANG_MS });
   }
 
   /** The leader of a group. Every worker leads some partitions. */
@@ -156,7 +146,7 @@ export class Deployment implements AsyncDisposable {
 
   async status(machine: Machine, { data = false } = {}) {
     const call = `GET /status?data=${data}`;
-    const answer = await this.#nodes.ask(this.processOf(machine), call, { as: "read" });
+    const answer = await this.#nodes.ask({ url: machine.localUrl }, call, { as: "read" });
     assert.equal(answer.status, 200, answer.text);
     return answer.body;
   }

@@ -13,7 +13,7 @@ import {
   startKvnode,
   stopAll,
 } from "../support/processes/kvnode-process.ts";
-import type { Env } from "../support/processes/nodes.ts";
+import { type Env, Nodes } from "../support/processes/nodes.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
 
 export interface Place {
@@ -29,11 +29,11 @@ type Command = readonly string[];
 
 export class Fleet {
   readonly places: readonly Place[];
-  readonly #running: Map<string, KvnodeProcess>;
+  readonly #nodes: Nodes;
 
-  constructor(places: readonly Place[], running = new Map<string, KvnodeProcess>()) {
+  constructor(places: readonly Place[], nodes = new Nodes()) {
     this.places = places;
-    this.#running = running;
+    this.#nodes = nodes;
   }
 
   /** The nodes that hold keys. */
@@ -58,11 +58,11 @@ export class Fleet {
   /** The same running nodes, except these. */
   without(...places: Place[]): Fleet {
     const others = this.places.filter((place) => !places.includes(place));
-    return new Fleet(others, this.#running);
+    return new Fleet(others, this.#nodes);
   }
 
   with(place: Place): Fleet {
-    return new Fleet([...this.places, place], this.#running);
+    return new Fleet([...this.places, place], this.#nodes);
   }
 
   /** Resolves to the controller, or to the leader once all the other places are synced with it. */
@@ -142,9 +142,7 @@ export class Fleet {
   start({ id, env: own, redisFlags }: Place, command: Command, extra: Env = {}): KvnodeProcess {
     const settings = { ...own, ...extra };
     const { args, env } = redisFlags ? asRedisServer(settings) : { args: ["serve"], env: settings };
-    const node = startKvnode([...args, ...(redisFlags ?? [])], { env, command });
-    this.#running.set(id, node);
-    return node;
+    return this.#nodes.add(id, startKvnode([...args, ...(redisFlags ?? [])], { env, command }));
   }
 
   async startAll(command: Command | ((place: Place) => Command), extra: Env = {}): Promise<void> {
@@ -165,14 +163,8 @@ export class Fleet {
 
   /** Fails at once if a node exits. */
   async untilReady(places = this.places): Promise<void> {
-    const untilReady = async (place: Place) => {
-      const node = this.processOf(place);
-      let hasExited = false;
-      void node.finished.then(() => (hasExited = true));
-      const isOver = async () => hasExited || (await fetch(`${place.url}/ready`)).ok;
-      if ((await waitUntil(isOver).catch(() => false)) && !hasExited) return;
-      throw new Error(`${place.id} is not ready: ${node.stderr()}${node.stdout().slice(-3_000)}`);
-    };
+    const untilReady = (place: Place) =>
+      this.#nodes.untilOk({ ...this.processOf(place), url: place.url }, "/ready");
     await Promise.all(places.map(untilReady));
   }
 
@@ -190,19 +182,15 @@ export class Fleet {
   async startRefused(place: Place, command: Command): Promise<Finished> {
     await this.end(place);
     const node = this.start(place, command);
-    let end: Finished | undefined;
-    void node.finished.then((finished) => (end = finished));
     const hasExited = () => {
-      if (end === undefined) throw new Error(node.stdout());
-      return end;
+      if (!node.ended()) throw new Error(node.stdout());
+      return node.ended();
     };
     return await waitUntil(hasExited, { what: `${place.id} to exit` });
   }
 
   processOf({ id }: Place): KvnodeProcess {
-    const node = this.#running.get(id);
-    if (node === undefined) throw new Error(`${id} is not running`);
-    return node;
+    return this.#nodes.processOf(id);
   }
 
   /** Resolves when a line in the log of one of the places matches. */
@@ -212,9 +200,7 @@ export class Fleet {
   }
 
   async end({ id }: Pick<Place, "id">, signal: NodeJS.Signals = "SIGTERM"): Promise<void> {
-    const node = this.#running.get(id);
-    this.#running.delete(id);
-    await node?.stop(signal);
+    await this.#nodes.end([id], signal);
   }
 
   /** Ends all nodes at once. After any signal but SIGKILL, each must exit with 0. */
@@ -226,7 +212,7 @@ export class Fleet {
 
   /** Includes the nodes that `with` has added, and those that `without` has left out. */
   async killAll(): Promise<void> {
-    await Promise.all([...this.#running.keys()].map((id) => this.end({ id }, "SIGKILL")));
+    await this.#nodes[Symbol.asyncDispose]();
   }
 }
 

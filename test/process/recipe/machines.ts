@@ -8,11 +8,8 @@ import { chmodSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { delimiter, join, resolve } from "node:path";
 import { invariant } from "#base/invariant.ts";
 import { freePorts } from "../../support/processes/free-port.ts";
-import {
-  KVNODE_COMMAND,
-  type KvnodeProcess,
-  startKvnode,
-} from "../../support/processes/kvnode-process.ts";
+import { KVNODE_COMMAND, startKvnode } from "../../support/processes/kvnode-process.ts";
+import { Nodes } from "../../support/processes/nodes.ts";
 
 const ROOT = resolve(import.meta.dir, "../../..");
 const PAGES = ["deploy", "upgrade", "recovery", "members", "kubernetes-manifests"];
@@ -34,7 +31,7 @@ export class Machines {
   readonly #directory: string;
   /** Ports by documented address, such as `db1:5000`. */
   readonly #ports: ReadonlyMap<string, number>;
-  readonly #running = new Map<string, KvnodeProcess>();
+  readonly #nodes = new Nodes();
   /** The `export` lines so far, which later commands inherit. */
   readonly #exports: string[] = [];
 
@@ -81,7 +78,7 @@ export class Machines {
       if (words.startsWith("export ")) this.#exports.push(words);
       else if (action === undefined) output += await this.#shell(words, there);
       else {
-        if (action !== "start" && action !== "enable") await this.#end(there, "SIGTERM");
+        if (action !== "start" && action !== "enable") await this.#nodes.end([there]);
         if (action !== "stop" && action !== "disable") this.#start(there);
       }
     }
@@ -90,11 +87,11 @@ export class Machines {
 
   /** Kills a machine's node, as a power failure would. */
   async lose(name: string): Promise<void> {
-    await this.#end(name, "SIGKILL");
+    await this.#nodes.kill([name]);
   }
 
   async end(): Promise<void> {
-    await Promise.all(this.names.map((name) => this.#end(name, "SIGTERM")));
+    await this.#nodes.end(this.names);
   }
 
   async #shell(words: string, name: string): Promise<string> {
@@ -139,13 +136,7 @@ export class Machines {
       REDIS_PORT: String(freePorts(1)[0]),
     };
     const command = valuesOf("ExecStart").map((path) => this.#translate(path, name));
-    this.#running.set(name, startKvnode([], { command, env: { ...env, ...where } }));
-  }
-
-  async #end(name: string, signal: NodeJS.Signals): Promise<void> {
-    this.#running.get(name)?.kill(signal);
-    await this.#running.get(name)?.finished;
-    this.#running.delete(name);
+    this.#nodes.add(name, startKvnode([], { command, env: { ...env, ...where } }));
   }
 
   #linesOf(name: string, file: string): readonly string[] {
