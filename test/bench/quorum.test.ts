@@ -4,7 +4,8 @@ import { describe, expect, onTestFinished, test } from "bun:test";
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { freePort } from "../support/processes/free-port.ts";
-import { isGone, startGroup, startKvnode } from "../support/processes/kvnode-process.ts";
+import { isGone, startKvnode } from "../support/processes/kvnode-process.ts";
+import { startGroup } from "../support/processes/leader-group.ts";
 import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
 

@@ -15,7 +15,8 @@ import {
 } from "../support/browser/console.ts";
 import { call } from "../support/http/call.ts";
 import { freePort } from "../support/processes/free-port.ts";
-import { type GroupNode, startNode, waitUntilReady } from "../support/processes/kvnode-process.ts";
+import type { GroupNode } from "../support/processes/kvnode-process.ts";
+import { Nodes } from "../support/processes/nodes.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
 
 let leader: GroupNode;
@@ -62,14 +63,14 @@ describe.skipIf(!hasBrowser)("the Keys view", () => {
     return page;
   }
 
+  const nodes = new Nodes();
   beforeAll(async () => {
-    const place = (NODE_ID: string) => ({ NODE_ID, HOST: "127.0.0.1", PORT: String(freePort()) });
-    follower = startNode({ ...place("follower"), ROLE: "follower" });
+    follower = nodes.start({ NODE_ID: "follower", ROLE: "follower" });
     const own = { FOLLOWERS: follower.url, WRITE_QUORUM: "1", REDIS_PORT: String(freePort()) };
-    leader = startNode({ ...place("leader"), ...own });
-    await Promise.all([leader, follower].map(waitUntilReady));
+    leader = nodes.start({ NODE_ID: "leader", ...own });
+    await nodes.ready(leader, follower);
   });
-  afterAll(() => Promise.all([leader?.stop("SIGKILL"), follower?.stop("SIGKILL")]));
+  afterAll(() => nodes[Symbol.asyncDispose]());
 
   test("opens odd keys from the tree, and shows markup as text", async () => {
     const page = await open({});

@@ -11,12 +11,13 @@ import {
   pressByKeyboard,
 } from "../support/browser/console.ts";
 import { call } from "../support/http/call.ts";
-import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
+import type { GroupNode } from "../support/processes/kvnode-process.ts";
+import { Nodes } from "../support/processes/nodes.ts";
 import { startCluster } from "./cluster-processes.ts";
 
 const PARTITIONS = 16;
-const makeDirectory = temporaryDirectories();
-let cluster: Awaited<ReturnType<typeof startCluster>>;
+const nodes = new Nodes();
+let controller: GroupNode;
 
 function rowOf(page: Page, worker: string) {
   const has = page.getByRole("heading", { name: worker });
@@ -26,15 +27,15 @@ function rowOf(page: Page, worker: string) {
 describe.skipIf(!hasBrowser)("the overview of a partitioned cluster", () => {
   const open = consoleOpener();
   beforeAll(async () => {
-    cluster = await startCluster({ workers: 4, partitions: PARTITIONS, makeDirectory });
+    controller = await startCluster(nodes, PARTITIONS);
   });
-  afterAll(() => cluster?.stop());
+  afterAll(() => nodes[Symbol.asyncDispose]());
 
   test("finds a partition by key, by number and by pointing at the map", async () => {
-    const page = await open(cluster.url);
+    const page = await open(controller.url);
     await page.getByText(`All ${PARTITIONS} partitions have 3 replicas on 4 workers.`).waitFor();
     const map = cardOf(page, "Partitions");
-    const { partition } = (await call("GET", `${cluster.url}/map?key=demo`)).body;
+    const { partition } = (await call("GET", `${controller.url}/map?key=demo`)).body;
     const field = map.getByLabel("Partition number or key");
     await field.fill("demo");
     await field.press("Enter");
@@ -54,7 +55,7 @@ describe.skipIf(!hasBrowser)("the overview of a partitioned cluster", () => {
   });
 
   test("at a worker, drains another after a question, and outlives the controller", async () => {
-    const { workers } = (await call("GET", `${cluster.url}/workers`)).body;
+    const { workers } = (await call("GET", `${controller.url}/workers`)).body;
     const page = await open(workers[0].address);
     const drain = page.getByRole("button", { name: "Drain worker3" });
     await pressByKeyboard(page, drain);
@@ -72,7 +73,7 @@ describe.skipIf(!hasBrowser)("the overview of a partitioned cluster", () => {
     await pressByKeyboard(page, page.getByRole("button", { name: "Stop draining worker3" }));
     await rowOf(page, "worker3").getByText("up", { exact: true }).waitFor();
 
-    await cluster.kill("controller");
+    await nodes.kill(["controller"]);
     await page.getByText("The controller is not responding.").waitFor();
     await boxOf(page, "controller").getByText("down").waitFor();
     await boxOf(page, "worker2")
@@ -82,21 +83,21 @@ describe.skipIf(!hasBrowser)("the overview of a partitioned cluster", () => {
     await rowOf(page, "worker2")
       .getByRole("img", { name: /primary: \d+ partition/ })
       .waitFor();
-    cluster.start("controller");
+    nodes.restart("controller");
     await boxOf(page, "controller").getByText("down").waitFor({ state: "detached" });
-    await cluster.allWell();
+    await nodes.placed(controller, { timeoutMs: 20_000 });
   });
 
   test("shows a killed worker, and says when its own controller has stopped", async () => {
-    const page = await open(cluster.url);
-    await cluster.kill("worker2");
+    const page = await open(controller.url);
+    await nodes.kill(["worker2"]);
     await boxOf(page, "worker2").getByText("down").waitFor();
     await page.getByText(`all ${PARTITIONS} partitions have 3 replicas on 3 workers.`).waitFor();
     await rowOf(page, "worker2").getByText(", 0 primaries").waitFor();
 
-    await cluster.kill("controller");
+    await nodes.kill(["controller"]);
     await page.getByText("failover needs a controller").waitFor();
-    cluster.start("controller");
+    nodes.restart("controller");
     await page.getByText("worker2 is down.").waitFor();
   });
 });

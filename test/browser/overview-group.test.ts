@@ -12,12 +12,8 @@ import {
 import { call } from "../support/http/call.ts";
 import { untilBody } from "../support/http/until-answer.ts";
 import { freePort } from "../support/processes/free-port.ts";
-import {
-  type Group,
-  type GroupNode,
-  startGroup,
-  startNode,
-} from "../support/processes/kvnode-process.ts";
+import { type GroupNode, startNode } from "../support/processes/kvnode-process.ts";
+import { type Group, startGroup } from "../support/processes/leader-group.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
 
 let group: Group;

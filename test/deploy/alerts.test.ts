@@ -12,12 +12,8 @@ import { call } from "../support/http/call.ts";
 import { untilReady } from "../support/http/until-answer.ts";
 import { Credentials } from "../support/processes/credentials.ts";
 import { freePorts } from "../support/processes/free-port.ts";
-import {
-  type KvnodeProcess,
-  type Launch,
-  runKvnode,
-  startKvnode,
-} from "../support/processes/kvnode-process.ts";
+import { type KvnodeProcess, runKvnode, stopAll } from "../support/processes/kvnode-process.ts";
+import { type Env, Nodes } from "../support/processes/nodes.ts";
 import { has } from "../support/runner/needs.ts";
 import { FAST_ROOT, temporaryDirectories } from "../support/runner/temporary-directory.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
@@ -39,19 +35,16 @@ const WRONG_TOKEN = { authorization: "Bearer wrong" };
 const DAY_MS = 86_400_000;
 const newDirectory = temporaryDirectories(FAST_ROOT);
 const tested = new Set<string>();
-const started: KvnodeProcess[] = [];
-afterAll(() => kill(...started));
+const started = new Nodes();
+afterAll(() => started[Symbol.asyncDispose]());
 
 function newUrls(count: number): string[] {
   return freePorts(count).map((port) => `http://127.0.0.1:${port}`);
 }
 
-function spawn(url: string, env: Record<string, string>, launch: Launch = {}): KvnodeProcess {
+function spawn(url: string, env: Env, command?: readonly string[]): KvnodeProcess {
   const { port } = new URL(url);
-  const own = { HOST: "127.0.0.1", PORT: port, NODE_ID: `n${port}` };
-  const node = startKvnode(["serve"], { ...launch, env: { ...own, ...env } });
-  started.push(node);
-  return node;
+  return started.start({ PORT: port, NODE_ID: `n${port}`, ...env }, command);
 }
 
 async function start(...args: Parameters<typeof spawn>): Promise<KvnodeProcess> {
@@ -60,10 +53,7 @@ async function start(...args: Parameters<typeof spawn>): Promise<KvnodeProcess> 
   return node;
 }
 
-async function kill(...nodes: KvnodeProcess[]): Promise<void> {
-  for (const node of nodes) node.kill("SIGKILL");
-  await Promise.all(nodes.map(({ finished }) => finished));
-}
+const kill = (...nodes: KvnodeProcess[]) => stopAll(nodes, "SIGKILL");
 
 async function untilMetric(url: string, line: RegExp, request?: BunFetchRequestInit) {
   const holds = async () => line.test(await (await fetch(`${url}/metrics`, request)).text());
@@ -109,7 +99,7 @@ function scenario(
       for (const alert of expected) seen.add(alert);
     });
     expect([...seen].sort()).toEqual(alerts.toSorted());
-    await kill(...started.splice(0));
+    await started[Symbol.asyncDispose]();
   });
 }
 
@@ -347,7 +337,7 @@ describe("alerts of a partitioned cluster", () => {
     await untilMetric(controller, /type="began_anew"\} [1-9]/);
     await untilPartitions(controller, "ok");
     await expectAlerts([healthy, await hold(1)], ["PartitionsLost"]);
-    await kill(...started);
+    await started.kill(started.names);
     await expectAlerts([healthy, await hold(1)], ["NobodyLeads"]);
   });
 });
@@ -428,7 +418,7 @@ describe("alerts of a single node", () => {
   scenario("with a bug", { alerts: ["Fault"] }, async (expectAlerts) => {
     const [url = ""] = newUrls(1);
     const preload = ["--preload", join(import.meta.dir, "break-digest.ts")];
-    await start(url, {}, { command: [process.execPath, ...preload, "src/main.ts"] });
+    await start(url, {}, [process.execPath, ...preload, "src/main.ts"]);
     await untilReady(url);
     const healthy = { scrape: await scrape([url]), minutes: 15 };
     expect((await fetch(`${url}/digest`)).status).toBe(500);

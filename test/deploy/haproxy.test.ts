@@ -7,12 +7,8 @@ import { call } from "../support/http/call.ts";
 import { EventReader } from "../support/http/event-stream.ts";
 import { untilReady } from "../support/http/until-answer.ts";
 import { freePort, freePorts } from "../support/processes/free-port.ts";
-import {
-  type KvnodeProcess,
-  runKvnode,
-  startKvnode,
-  stopAll,
-} from "../support/processes/kvnode-process.ts";
+import { runKvnode, startKvnode } from "../support/processes/kvnode-process.ts";
+import { Nodes } from "../support/processes/nodes.ts";
 import { has, hasLinux } from "../support/runner/needs.ts";
 import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
@@ -27,13 +23,12 @@ describe.if(hasLinux("127.0.0.2") && has("haproxy"))("HAProxy", () => {
   let redisProxyPort = 0;
   const hosts = { db1: "127.0.0.1", db2: "127.0.0.2", db3: "127.0.0.3" };
   const records = new Map<string, string>();
-  const nodes = new Map<string, KvnodeProcess>();
-  const proxies: KvnodeProcess[] = [];
+  const nodes = new Nodes();
   let dns: { close(): void } | undefined;
 
   /** Replaces the previous proxy; resolves with its URL once it reaches a node. */
   async function startProxy(config = CONFIG): Promise<string> {
-    proxies.at(-1)?.kill("SIGKILL");
+    await nodes.kill(["proxy"]);
     const url = new URL(`http://127.0.0.1:${freePort()}`);
     const file = join(newDirectory(), "haproxy.cfg");
     redisProxyPort = freePort();
@@ -46,7 +41,7 @@ describe.if(hasLinux("127.0.0.2") && has("haproxy"))("HAProxy", () => {
     writeFileSync(file, local);
     // With zero attempts, the C library never queries this machine's DNS servers.
     const env = { RES_OPTIONS: "attempts:0" };
-    proxies.push(startKvnode(["-db", "-f", file], { command: ["haproxy"], env }));
+    nodes.add("proxy", startKvnode(["-db", "-f", file], { command: ["haproxy"], env }));
     await waitUntil(async () => (await fetch(`${url.origin}/ready`)).ok, { what: "HAProxy" });
     return url.origin;
   }
@@ -79,16 +74,13 @@ describe.if(hasLinux("127.0.0.2") && has("haproxy"))("HAProxy", () => {
     for (const [NODE_ID, HOST] of Object.entries(hosts)) {
       const group = { MEMBERS: MEMBERS.join(), FAILOVER_TIMEOUT: "2s", PORT: String(port) };
       const env = { ...group, NODE_ID, HOST, ADDRESS: `http://${HOST}:${port}` };
-      nodes.set(
-        NODE_ID,
-        startKvnode(["serve"], { env: { ...env, REDIS_PORT: String(redisPort) } }),
-      );
+      nodes.start({ ...env, REDIS_PORT: String(redisPort) });
     }
     await untilReady(...MEMBERS.map((member) => `http://${member}`));
   });
 
   afterAll(async () => {
-    await stopAll([...proxies, ...nodes.values()], "SIGKILL");
+    await nodes[Symbol.asyncDispose]();
     dns?.close();
   });
 
@@ -142,7 +134,7 @@ describe.if(hasLinux("127.0.0.2") && has("haproxy"))("HAProxy", () => {
       return undefined;
     };
     using atLeader = await waitUntil(connectToLeader, { what: "a Redis connection to db1" });
-    nodes.get("db1")?.kill("SIGSTOP");
+    nodes.freeze("db1");
     expect(await atLeader.rest()).toBe("");
     using reconnected = new Wire(redisProxyPort);
     expect(await reconnected.ask("PING")).toBe("+PONG\r\n");

@@ -3,7 +3,7 @@ import { afterAll, beforeAll, expect, test } from "bun:test";
 import { Credentials } from "../support/processes/credentials.ts";
 import { freePort } from "../support/processes/free-port.ts";
 import { type GroupNode, runKvnode } from "../support/processes/kvnode-process.ts";
-import { logged, Nodes } from "../support/processes/nodes.ts";
+import { logged, memberSettings, Nodes } from "../support/processes/nodes.ts";
 import { runShell } from "../support/processes/shell.ts";
 import { FAST_ROOT, temporaryDirectories } from "../support/runner/temporary-directory.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
@@ -61,9 +61,7 @@ test("a node that adds itself to MEMBERS reports that it is not a member", async
 });
 
 test("a member with another peer secret is diagnosed at both ends", async () => {
-  const members = [freePort(), freePort()].map((port) => `127.0.0.1:${port}`);
-  const pair = members.map((address, index) => {
-    const place = { PORT: address.split(":")[1] ?? "", MEMBERS: members.join() };
+  const pair = memberSettings(2).map((place, index) => {
     return nodes.start({ ...shared, ...place, PEER_SECRET: `secret${index}` });
   });
   for (const node of pair) {

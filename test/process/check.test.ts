@@ -6,7 +6,8 @@ import { redisNodes } from "../redis/nodes.ts";
 import { times } from "../redis/wire.ts";
 import { call } from "../support/http/call.ts";
 import { IdleClock } from "../support/processes/idle-clock.ts";
-import { type GroupNode, runKvnode, startGroup } from "../support/processes/kvnode-process.ts";
+import { type GroupNode, runKvnode } from "../support/processes/kvnode-process.ts";
+import { startGroup } from "../support/processes/leader-group.ts";
 import { PATIENT } from "../support/processes/nodes.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
 

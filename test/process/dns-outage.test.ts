@@ -6,7 +6,6 @@ import { freePorts } from "../support/processes/free-port.ts";
 import type { GroupNode } from "../support/processes/kvnode-process.ts";
 import { logged, Nodes, PATIENT } from "../support/processes/nodes.ts";
 import { FAST_ROOT, temporaryDirectories } from "../support/runner/temporary-directory.ts";
-import { waitUntil } from "../support/runner/wait-until.ts";
 
 const newDirectory = temporaryDirectories(FAST_ROOT);
 const IDS = ["db0", "db1", "db2"];
@@ -83,11 +82,7 @@ test("a cluster replaces a worker while its name server refuses", async () => {
     return nodes.start({ ...shared, ...place, CONTROLLER });
   }) as [GroupNode, GroupNode, GroupNode];
   await nodes.ready(...workers);
-  const isPlaced = async () => {
-    const { body } = await nodes.ask(controller, "GET /map");
-    return body.partitions.every(({ state }: { state: string }) => state === "ok");
-  };
-  await waitUntil(isPlaced, { what: "all partitions to be placed" });
+  await nodes.placed(controller);
   await controller.until(() => names.hasAnswered(controller, nameOf("db1")));
 
   names.fail("refusing");

@@ -7,8 +7,8 @@ import { SLOW_COMMIT_MS } from "#core/contracts/protocol/disk.ts";
 import { FEATURE_LEVEL_MAX } from "#core/contracts/protocol/protocol.ts";
 import { OK, Wire } from "../redis/wire.ts";
 import { call } from "../support/http/call.ts";
-import { freePort, freePorts } from "../support/processes/free-port.ts";
-import { type GroupNode, waitUntilReady } from "../support/processes/kvnode-process.ts";
+import { freePorts } from "../support/processes/free-port.ts";
+import type { GroupNode } from "../support/processes/kvnode-process.ts";
 import type { Env, Three } from "../support/processes/nodes.ts";
 import { processFleet } from "../support/processes/process-fleet.ts";
 import { backgroundPause } from "../support/runner/background-pause.ts";
@@ -16,8 +16,8 @@ import { hasLinux } from "../support/runner/needs.ts";
 import { FULL_SUITE } from "../support/runner/tier.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
 
-const fleet = processFleet();
-const { newDirectory } = fleet;
+const fleet = processFleet((env) => (env.SLOW_FILE === undefined ? undefined : WITH_SLOW_DISK));
+const { start, newDirectory } = fleet;
 const CAN_SLOW_DISKS = FULL_SUITE && hasLinux("slow disks");
 /** Just slow enough. A write can wait for eight commits in a handover, and must not time out. */
 const SLOW_MS = 1.2 * SLOW_COMMIT_MS;
@@ -31,48 +31,24 @@ const WITH_SLOW_DISK = [
   join(import.meta.dir, "../../src/main.ts"),
 ];
 
-function start(env: Env): GroupNode {
-  return fleet.start(env, env.SLOW_FILE === undefined ? undefined : WITH_SLOW_DISK);
-}
-
 /** Starts a group of three, whose first node leads. Each node also gets its own settings. */
-async function startThree(...own: [Env, Env, Env]): Promise<Three> {
-  const ports = freePorts(3);
-  const MEMBERS = ports.map((port) => `127.0.0.1:${port}`).join();
-  const nodes = own.map((env, index) => {
-    const place = { NODE_ID: `node${index + 1}`, PORT: String(ports[index]) };
-    return start({ ...place, MEMBERS, FAILOVER_TIMEOUT: "1s", ...env });
-  });
-  await Promise.all(nodes.map(waitUntilReady));
-  return nodes as Three;
+function startThree(...own: [Env, Env, Env]): Promise<Three> {
+  return fleet.startThree(["group", "memory"], (at) => ({ FAILOVER_TIMEOUT: "1s", ...own[at] }));
 }
 
 /** Starts a controller and three workers, each of which has a replica of every partition. */
 async function startCluster(partitions: number, envOf: (id: string) => Env) {
-  const shared = fleet.startController({ PARTITIONS: String(partitions) });
-  const workers = ["w1", "w2", "w3"].map((id) => {
-    return start({ ...shared, NODE_ID: id, PORT: String(freePort()), ...envOf(id) });
+  const own = (at: number) => ({ NODE_ID: `w${at + 1}`, ...envOf(`w${at + 1}`) });
+  const workers = await fleet.startThree(["cluster", "memory"], own, {
+    PARTITIONS: `${partitions}`,
   });
   const status = async () =>
-    (await call("GET", `${shared.CONTROLLER}/status`)).body as ControllerStatus;
-  await waitUntil(
-    async () =>
-      (await status()).partitions.filter(({ state }) => state === "ok").length === partitions,
-    { what: "the cluster to form" },
-  );
+    (await call("GET", `${workers[0].env.CONTROLLER}/status`)).body as ControllerStatus;
   return { workers, status };
 }
 
 async function statusOf({ url }: GroupNode): Promise<StatusAnswer> {
   return (await call("GET", `${url}/status?data=false`)).body as StatusAnswer;
-}
-
-function untilOneLeads(nodes: readonly GroupNode[]): Promise<GroupNode> {
-  const find = async () => {
-    const statuses = await Promise.all(nodes.map(statusOf));
-    return nodes[statuses.findIndex(({ role }) => role === "leader")];
-  };
-  return waitUntil(find, { what: "a new leader" });
 }
 
 /** Writes at this node until `done` resolves. Returns its status codes and error codes. */
@@ -107,7 +83,7 @@ describe("a follower that lags", () => {
     // After a crash, the other follower would campaign without being asked.
     leader.kill("SIGSTOP");
     const returned = start(laggard.env);
-    expect((await untilOneLeads([current, returned])).id).toBe(current.id);
+    expect((await fleet.nodes.leaderAmong([current, returned])).id).toBe(current.id);
     expect(returned.stdout()).toContain(`${current.url} has newer data`);
   });
 
@@ -160,7 +136,7 @@ describe("a slow disk", () => {
   test.if(CAN_SLOW_DISKS)("makes a leader hand over without failing a write", async () => {
     const [slow, ...others] = await startThree(slowDisk(), {}, {});
     slowDown(slow);
-    const handedOver = untilOneLeads(others);
+    const handedOver = fleet.nodes.leaderAmong(others);
     const reported = handedOver.then(() => failsReadiness(slow));
     expect(await writeUntil(others[0], reported)).toEqual([200]);
     expect(slow.stdout()).toMatch(/storage\.slow.*leader\.slow.*leader\.handed_over/s);
@@ -171,7 +147,7 @@ describe("a slow disk", () => {
 
   test.if(CAN_SLOW_DISKS)("costs a worker its primaries without failing a write", async () => {
     const { workers, status } = await startCluster(8, (id) => (id === "w1" ? slowDisk() : {}));
-    const [slow, fast] = workers as [GroupNode, GroupNode];
+    const [slow, fast] = workers;
     expect((await status()).workers.find(({ id }) => id === slow.id)?.primaries).toBeGreaterThan(0);
     slowDown(slow);
     const hasMoved = async () =>

@@ -5,7 +5,7 @@ import { LAG_MS } from "../support/faults/lagging-follower.ts";
 import { call } from "../support/http/call.ts";
 import { untilReplicated } from "../support/http/until-replicated.ts";
 import { startHttpGroup } from "../support/in-process/http-group.ts";
-import { startGroup } from "../support/processes/kvnode-process.ts";
+import { startGroup } from "../support/processes/leader-group.ts";
 import { startLocalCluster } from "../support/processes/local-cluster.ts";
 import { PATIENT } from "../support/processes/nodes.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";

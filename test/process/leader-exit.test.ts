@@ -4,7 +4,8 @@ import { RULES_HOLD } from "#tools/cli/parent.ts";
 import { expectAnswer } from "../support/checks/expect-outcome.ts";
 import { call } from "../support/http/call.ts";
 import { untilBody } from "../support/http/until-answer.ts";
-import { type GroupNode, LINK_FAULTS, startGroup } from "../support/processes/kvnode-process.ts";
+import { type GroupNode, LINK_FAULTS } from "../support/processes/kvnode-process.ts";
+import { startGroup } from "../support/processes/leader-group.ts";
 import { PATIENT } from "../support/processes/nodes.ts";
 
 describe("a leader that receives SIGTERM", () => {

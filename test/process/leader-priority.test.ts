@@ -2,23 +2,16 @@
 import { describe, expect, test } from "bun:test";
 import type { Overview } from "#core/contracts/api/overview.ts";
 import { call } from "../support/http/call.ts";
-import { freePorts } from "../support/processes/free-port.ts";
-import { type GroupNode, runKvnode, waitUntilReady } from "../support/processes/kvnode-process.ts";
+import { type GroupNode, runKvnode } from "../support/processes/kvnode-process.ts";
 import type { Three } from "../support/processes/nodes.ts";
 import { processFleet } from "../support/processes/process-fleet.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
 
 const fleet = processFleet();
 
-async function startWithPriorities(...priorities: string[]): Promise<Three> {
-  const ports = freePorts(3);
-  const MEMBERS = ports.map((port) => `127.0.0.1:${port}`).join();
-  const nodes = priorities.map((LEADER_PRIORITY, index) => {
-    const place = { NODE_ID: `node${index + 1}`, PORT: String(ports[index]) };
-    return fleet.start({ ...place, MEMBERS, FAILOVER_TIMEOUT: "5s", LEADER_PRIORITY });
-  });
-  await Promise.all(nodes.map(waitUntilReady));
-  return nodes as Three;
+function startWithPriorities(...priorities: [string, string, string]): Promise<Three> {
+  const envOf = (at: number) => ({ FAILOVER_TIMEOUT: "5s", LEADER_PRIORITY: `${priorities[at]}` });
+  return fleet.startThree(["group", "memory"], envOf);
 }
 
 function untilLeads({ url, id }: GroupNode): Promise<unknown> {

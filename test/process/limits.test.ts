@@ -5,13 +5,8 @@ import { connect } from "node:net";
 import { times } from "../redis/wire.ts";
 import { openSlowClients } from "../support/faults/slow-clients.ts";
 import { call } from "../support/http/call.ts";
-import {
-  type GroupNode,
-  runKvnode,
-  startGroup,
-  startNode,
-  waitUntilReady,
-} from "../support/processes/kvnode-process.ts";
+import { type GroupNode, runKvnode, waitUntilReady } from "../support/processes/kvnode-process.ts";
+import { startGroup } from "../support/processes/leader-group.ts";
 import { startAlone } from "../support/processes/long-command.ts";
 import { PATIENT } from "../support/processes/nodes.ts";
 import { MEMORY_AS_SHIPPED } from "../support/processes/runtime-tuning.ts";
@@ -85,7 +80,7 @@ describe("a node with many slow clients", () => {
       () => PARTIAL_HEADERS,
     );
     await follower.stop("SIGKILL");
-    const again = startNode(follower.env);
+    const again = group.nodes.restart(follower.id);
     await waitUntilReady(again);
     await waitUntilReady(other);
 

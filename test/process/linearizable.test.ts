@@ -5,13 +5,8 @@ import { checkLinearizable } from "#tools/lab/linearizability/check.ts";
 import { type Recording, startRecording } from "../linearizability/recorder.ts";
 import { call } from "../support/http/call.ts";
 import { untilReady } from "../support/http/until-answer.ts";
-import {
-  type Group,
-  type GroupNode,
-  startGroup,
-  startNode,
-  waitUntilReady,
-} from "../support/processes/kvnode-process.ts";
+import { type GroupNode, waitUntilReady } from "../support/processes/kvnode-process.ts";
+import { type Group, startGroup } from "../support/processes/leader-group.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
 
 /** The minimum length of a history. The clients continue until all faults have been injected. */
@@ -52,7 +47,7 @@ describe("a real group's history (N=6, W=3)", () => {
     await follower(2).stop("SIGKILL");
     await progress(recording, OPERATIONS * 0.4);
     follower(1).kill("SIGCONT");
-    group.followers[1] = startNode(follower(2).env);
+    group.followers[1] = group.nodes.restart(follower(2).id);
     await waitUntilReady(follower(2));
 
     // The quorum is now unreachable for a while, so these writes are indeterminate.

@@ -5,8 +5,6 @@ import { join } from "node:path";
 import { dial, redisNodes } from "../redis/nodes.ts";
 import { OK, times } from "../redis/wire.ts";
 import type { Answer } from "../support/http/call.ts";
-import { untilFormed } from "../support/http/until-answer.ts";
-import { freePort } from "../support/processes/free-port.ts";
 import type { GroupNode } from "../support/processes/kvnode-process.ts";
 import { logged } from "../support/processes/nodes.ts";
 import { LONG_SUITE } from "../support/runner/tier.ts";
@@ -105,17 +103,7 @@ test("a large damaged database ends the process with the usual advice", async ()
 });
 
 test.if(LONG_SUITE)("a worker answers while it loads its partitions", async () => {
-  const shared = { PARTITIONS: "4", REPLICAS: "1", HEARTBEAT_INTERVAL: "100ms" };
-  const PORT = String(freePort());
-  const { url: CONTROLLER } = nodes.start({
-    ...shared,
-    ROLE: "controller",
-    DATA_DIR: directory(),
-    WORKERS: `127.0.0.1:${PORT}`,
-  });
-  const first = nodes.start({ ...shared, NODE_ID: "w1", PORT, CONTROLLER, DATA_DIR: directory() });
-  await nodes.ready(first);
-  await untilFormed(CONTROLLER);
+  const { worker: first } = await nodes.loneWorker(4, { DATA_DIR: directory() });
   await fill(first);
   await first.stop("SIGKILL");
 

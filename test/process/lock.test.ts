@@ -4,12 +4,8 @@ import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expectExit } from "../support/checks/expect-outcome.ts";
 import { freePort } from "../support/processes/free-port.ts";
-import {
-  type KvnodeProcess,
-  runKvnode,
-  startGroup,
-  startKvnode,
-} from "../support/processes/kvnode-process.ts";
+import { type KvnodeProcess, runKvnode, startKvnode } from "../support/processes/kvnode-process.ts";
+import { startGroup } from "../support/processes/leader-group.ts";
 import { longCommand, startAlone } from "../support/processes/long-command.ts";
 import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";

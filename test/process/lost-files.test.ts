@@ -6,26 +6,20 @@ import { expectExit } from "../support/checks/expect-outcome.ts";
 import { call } from "../support/http/call.ts";
 import { untilFormed } from "../support/http/until-answer.ts";
 import { start } from "../support/processes/beside-files.ts";
-import { freePort, freePorts, HOST } from "../support/processes/free-port.ts";
-import {
-  type GroupNode,
-  startNode,
-  stopAll,
-  waitUntilReady,
-} from "../support/processes/kvnode-process.ts";
-import { logged } from "../support/processes/nodes.ts";
+import { type GroupNode, stopAll, waitUntilReady } from "../support/processes/kvnode-process.ts";
+import { type Env, logged, memberSettings } from "../support/processes/nodes.ts";
+import { processFleet } from "../support/processes/process-fleet.ts";
 import { runShell } from "../support/processes/shell.ts";
-import { FAST_ROOT, temporaryDirectories } from "../support/runner/temporary-directory.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
 
-const newDirectory = temporaryDirectories(FAST_ROOT);
+const fleet = processFleet();
+const { newDirectory } = fleet;
 const put = ({ url }: GroupNode, key: string) => call("PUT", `${url}/kv/${key}`, { value: "kept" });
 const read = async ({ url }: GroupNode, key: string) =>
   (await call("GET", `${url}/kv/${key}?level=linearizable`)).body.value;
 
-function startIn(env: Record<string, string> = {}): GroupNode {
-  const place = { HOST, PORT: `${freePort()}`, DATA_DIR: join(newDirectory(), "data") };
-  return startNode({ ...place, LOG_FORMAT: "json", ...env });
+function startIn(env: Env = {}): GroupNode {
+  return fleet.start({ DATA_DIR: join(newDirectory(), "data"), ...env });
 }
 
 function remove({ env }: GroupNode, name = ""): void {
@@ -50,7 +44,7 @@ async function follow(node: GroupNode) {
   const directory = /move any files that are left in (\S+) elsewhere/.exec(advice)?.[1];
   expect(directory).toBe(`${node.env.DATA_DIR}`);
   expectExit(await runShell(`[ ! -d ${directory} ] || mv ${directory}/* .`, { cwd }), 0);
-  return { node: startNode(node.env), restore: () => runShell(restore, { cwd }) };
+  return { node: fleet.start(node.env), restore: () => runShell(restore, { cwd }) };
 }
 
 test("a single node refuses writes, and has all of its data after the advice", async () => {
@@ -69,11 +63,9 @@ test("a single node refuses writes, and has all of its data after the advice", a
 });
 
 test("a group survives the loss at its leader, and then at all members at once", async () => {
-  const ports = freePorts(3);
   const timeouts = { FAILOVER_TIMEOUT: "1s", REPLICATION_TIMEOUT: "1s" };
-  const shared = { ...timeouts, MEMBERS: ports.map((it) => `${HOST}:${it}`).join() };
-  const nodes = ports.map((port) => startIn({ ...shared, PORT: `${port}` }));
-  await Promise.all(nodes.map(waitUntilReady));
+  const nodes = memberSettings(3).map((place) => startIn({ ...timeouts, ...place }));
+  await fleet.nodes.ready(...nodes);
   const roles = await Promise.all(nodes.map(({ url }) => call("GET", `${url}/status`)));
   const at = roles.findIndex(({ body }) => body.role === "leader");
   const [leader, other] = [nodes[at]!, nodes[(at + 1) % 3]!];
@@ -82,7 +74,7 @@ test("a group survives the loss at its leader, and then at all members at once",
   await adviceOf(leader);
   await waitUntil(async () => (await put(other, "b")).status === 200);
   nodes[at] = (await follow(leader)).node;
-  await Promise.all(nodes.map(waitUntilReady));
+  await fleet.nodes.ready(...nodes);
 
   for (const node of nodes) remove(node);
   await Promise.all(nodes.map(adviceOf));
@@ -100,7 +92,7 @@ test("a worker is rebuilt, and a controller continues once its files are back", 
   const shared = { ROLE: "worker", CONTROLLER: controller.url, REPLICAS: "3", PARTITIONS: "4" };
   const startWorker = (NODE_ID: string) => startIn({ ...shared, ...liveness, NODE_ID });
   const [first, ...others] = ["w1", "w2", "w3"].map(startWorker) as [GroupNode, ...GroupNode[]];
-  await Promise.all([controller, first, ...others].map(waitUntilReady));
+  await fleet.nodes.ready(controller, first, ...others);
   await untilFormed(controller.url);
   expect((await put(first, "a")).status).toBe(200);
   remove(first);
@@ -113,7 +105,6 @@ test("a worker is rebuilt, and a controller continues once its files are back", 
   expect(await adviceOf(controller)).toContain("If you only moved files, move them back.");
   renameSync(`${directory}.away`, directory);
   await waitUntilReady(controller);
-  await stopAll([controller, node, ...others], "SIGKILL");
 });
 
 test("a member, a worker and a controller save their data at a stop", async () => {
@@ -123,7 +114,7 @@ test("a member, a worker and a controller save their data at a stop", async () =
   const controller = startIn({ ...liveness, ROLE: "controller" });
   const joining = { ROLE: "worker", CONTROLLER: controller.url, REPLICAS: "1", PARTITIONS: "4" };
   const worker = startIn({ ...joining, ...liveness, NODE_ID: "w" });
-  await Promise.all([...members, controller, worker].map(waitUntilReady));
+  await fleet.nodes.ready(...members, controller, worker);
   await untilFormed(controller.url);
   for (const node of [members[0]!, worker]) {
     for (const key of "abcdef") await waitUntil(async () => (await put(node, key)).status === 200);
@@ -136,7 +127,7 @@ test("a member, a worker and a controller save their data at a stop", async () =
 
   const { reason } = await rescue(controller);
   expectExit(await runShell(/run `([^`]+)`/.exec(reason)?.[1] ?? "false"), 0);
-  const next = startNode(controller.env);
+  const next = fleet.start(controller.env);
   await waitUntilReady(next);
   expectExit(await runShell(`kvnode check --wait 20s --node ${next.url}`), 0);
   expect(logged(next, "storage.rescue_found")).toHaveLength(1);

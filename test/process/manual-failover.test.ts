@@ -6,14 +6,12 @@ import { call } from "../support/http/call.ts";
 import { untilBody, untilStatus } from "../support/http/until-answer.ts";
 import { untilReplicated } from "../support/http/until-replicated.ts";
 import {
-  type Group,
   type GroupNode,
   runKvnode,
-  startGroup,
-  startNode,
   stopAll,
   waitUntilReady,
 } from "../support/processes/kvnode-process.ts";
+import { type Group, startGroup } from "../support/processes/leader-group.ts";
 import { startLocalCluster } from "../support/processes/local-cluster.ts";
 import { runShell } from "../support/processes/shell.ts";
 import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
@@ -76,7 +74,7 @@ describe("a leader that was killed", () => {
     expect(put.stderr).toBe(`${second.url} is a follower; writing to its leader ${first.url}.\n`);
     expect(put.stdout).toContain(`version ${epoch}.`);
 
-    const back = startNode(group.leader.env);
+    const back = group.nodes.restart(group.leader.id);
     await waitUntilReady(back);
     const status = await on(back, "status", "--json");
     const { leader, nodes } = JSON.parse(status.stdout);

@@ -6,29 +6,28 @@ import { hasPrivateVolumes, PrivateVolume } from "../support/faults/private-volu
 import { freePorts } from "../support/processes/free-port.ts";
 import {
   AS_REDIS_SERVER,
-  endProcesses,
   type GroupNode,
   KVNODE_COMMAND,
   runKvnode,
-  startNode,
-  waitUntilReady,
 } from "../support/processes/kvnode-process.ts";
+import { Nodes } from "../support/processes/nodes.ts";
 import { LONG_SUITE } from "../support/runner/tier.ts";
 
 const KIB = 1024;
 const MIB = 1024 * KIB;
 const REFUSAL = /^OOM The disk of the node \S+ is nearly full, and lacks .* delete keys/;
 
+const started = new Nodes();
 const volumes: PrivateVolume[] = [];
 const clients: Redis[] = [];
 afterEach(async () => {
   for (const client of clients.splice(0)) client.disconnect();
-  await endProcesses();
+  await started[Symbol.asyncDispose]();
   for (const volume of volumes.splice(0)) volume[Symbol.dispose]();
 });
 
 function startOn(volume: PrivateVolume, env: GroupNode["env"]): GroupNode {
-  return startNode(env, volume.enter(KVNODE_COMMAND));
+  return started.start(env, volume.enter(KVNODE_COMMAND));
 }
 
 /** Starts a node on a volume of each size. The first one leads, and needs one follower, if any. */
@@ -45,7 +44,6 @@ async function start(sizes: readonly number[], env: GroupNode["env"] = {}) {
     startOn(volume, {
       ...env,
       ...(at === 0 ? leader : { ROLE: "follower" }),
-      HOST: "127.0.0.1",
       NODE_ID: `node${at}`,
       PORT: `${ports[at]}`,
       REDIS_PORT: `${ports[sizes.length + at]}`,
@@ -53,7 +51,7 @@ async function start(sizes: readonly number[], env: GroupNode["env"] = {}) {
       DATA_DIR: volume.path,
     }),
   );
-  await Promise.all(nodes.map(waitUntilReady));
+  await started.ready(...nodes);
   return nodes as [GroupNode, ...GroupNode[]];
 }
 
@@ -120,7 +118,7 @@ describe.if(hasPrivateVolumes())("on small volumes", () => {
       expect(diskRoom?.usedBytes).toBeGreaterThan((mebibytes * MIB) / 2 - MIB / 2);
       expect(diskRoom?.roomBytes).toBeLessThan(3 * valueBytes + 100 * KIB);
       expect(diskRoom?.refusedWrites).toBeGreaterThan(0);
-      await Promise.all(nodes.map(waitUntilReady));
+      await started.ready(...nodes);
 
       await remove(redis, stored);
       const again = await fill(writers, valueBytes, atOnce);
@@ -158,7 +156,7 @@ describe.if(hasPrivateVolumes())("on small volumes", () => {
 
     await node.stop("SIGKILL");
     const restarted = startOn(volumes[0] as PrivateVolume, node.env);
-    await waitUntilReady(restarted);
+    await started.ready(restarted);
     expect(await redis.get(second)).toBe(large);
     await redis.flushall();
     expect(await redis.set("a", large)).toBe("OK");

@@ -2,7 +2,8 @@
 import { describe, expect, test } from "bun:test";
 import { expectExit } from "../support/checks/expect-outcome.ts";
 import { freePort } from "../support/processes/free-port.ts";
-import { runKvnode, startGroup } from "../support/processes/kvnode-process.ts";
+import { runKvnode } from "../support/processes/kvnode-process.ts";
+import { startGroup } from "../support/processes/leader-group.ts";
 import { startScriptedNode, statusOf } from "../support/stand-ins/scripted-node.ts";
 
 const promote = (url: string, ...args: string[]) => runKvnode(["promote", "--node", url, ...args]);

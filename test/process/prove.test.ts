@@ -3,16 +3,13 @@ import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { startCluster } from "../browser/cluster-processes.ts";
-import { restartable, startFaultServer } from "../support/faults/fault-server.ts";
+import { startFaultServer } from "../support/faults/fault-server.ts";
 import { call } from "../support/http/call.ts";
 import { untilReplicated } from "../support/http/until-replicated.ts";
-import {
-  type Group,
-  runKvnode,
-  startGroup,
-  startKvnode,
-} from "../support/processes/kvnode-process.ts";
+import { runKvnode, startKvnode } from "../support/processes/kvnode-process.ts";
 import { startLabCluster, startPartitionedLab } from "../support/processes/lab-cluster.ts";
+import { type Group, startGroup } from "../support/processes/leader-group.ts";
+import { Nodes } from "../support/processes/nodes.ts";
 import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
 import { FULL_SUITE } from "../support/runner/tier.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
@@ -24,11 +21,14 @@ async function keysAt(url: string): Promise<unknown> {
   return (await call("GET", `${url}/kv?prefix=kvnode-prove`)).body.items;
 }
 
+function startKiller(nodes: Nodes) {
+  return startFaultServer({ kill: (id) => nodes.kill([id]), start: (id) => nodes.restart(id) });
+}
+
 describe("kvnode prove, with faults", () => {
   test("kills the leader, promotes another node and finds no violation", async () => {
     const group = await startGroup({ followers: 3, env: { WRITE_QUORUM: "2" } });
-    const { kill, start, stop } = restartable([group.leader, ...group.followers]);
-    const desk = startFaultServer({ kill, start });
+    const desk = startKiller(group.nodes);
     const report = join(newDirectory(), "report.html");
     const options = ["--node", group.leader.url, "--for", "4s", "--report", report];
     const { code, stdout, stderr } = await runKvnode(["prove", ...options, ...desk.flags]);
@@ -39,13 +39,15 @@ describe("kvnode prove, with faults", () => {
     expect(readFileSync(report, "utf8")).toContain("leader killed, up to date again after");
     await untilReplicated([group.leader, ...group.followers]);
     expect(await keysAt(group.leader.url)).toEqual([]);
-    await Promise.all([desk.stop(), stop()]);
+    await Promise.all([desk.stop(), group.stop()]);
   });
 
   test("reverts all faults and cleans up on Ctrl-C", async () => {
     const group = await startGroup({ followers: 3, env: { WRITE_QUORUM: "2" } });
-    const { freeze, thaw, stop } = restartable([group.leader, ...group.followers]);
-    const desk = startFaultServer({ freeze, thaw });
+    const desk = startFaultServer({
+      freeze: (id) => group.nodes.freeze(id),
+      thaw: (id) => group.nodes.thaw(id),
+    });
     const options = ["--node", group.leader.url, "--for", "10m"];
     const proving = startKvnode(["prove", ...options, ...desk.flags]);
     await waitUntil(() => desk.done.length > 0, { what: "a frozen node", timeoutMs: 20_000 });
@@ -54,7 +56,7 @@ describe("kvnode prove, with faults", () => {
     expect(desk.done).toEqual(["freeze leader", "thaw leader"]);
     await untilReplicated([group.leader, ...group.followers]);
     expect(await keysAt(group.leader.url)).toEqual([]);
-    await Promise.all([desk.stop(), stop()]);
+    await Promise.all([desk.stop(), group.stop()]);
   });
 
   test.if(FULL_SUITE).each([
@@ -74,17 +76,14 @@ describe("kvnode prove, with faults", () => {
   test.if(FULL_SUITE)(
     "kills workers of a partitioned cluster, whose controller handles failover",
     async () => {
-      const cluster = await startCluster({
-        workers: 4,
-        partitions: 8,
-        makeDirectory: newDirectory,
-      });
-      const desk = startFaultServer({ kill: cluster.kill, start: cluster.start });
-      const options = ["--node", cluster.url, "--for", "3s"];
+      await using nodes = new Nodes();
+      const controller = await startCluster(nodes, 8);
+      const desk = startKiller(nodes);
+      const options = ["--node", controller.url, "--for", "3s"];
       const { code, stdout } = await runKvnode(["prove", ...options, ...desk.flags]);
       expect([code, stdout]).toEqual([0, expect.stringContaining("guarantees held")]);
       expect(desk.done.length).toBeGreaterThan(1);
-      await Promise.all([desk.stop(), cluster.stop()]);
+      await desk.stop();
     },
   );
 });

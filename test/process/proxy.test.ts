@@ -2,7 +2,8 @@
 import { afterAll, expect, test } from "bun:test";
 import { createServer } from "node:net";
 import { Credentials } from "../support/processes/credentials.ts";
-import { runKvnode, startGroup } from "../support/processes/kvnode-process.ts";
+import { runKvnode } from "../support/processes/kvnode-process.ts";
+import { startGroup } from "../support/processes/leader-group.ts";
 import { Nodes } from "../support/processes/nodes.ts";
 import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
 import { listenLocally } from "../support/stand-ins/local-server.ts";

@@ -4,8 +4,6 @@ import { cpSync, existsSync, readFileSync, rmSync, writeFileSync } from "node:fs
 import { join } from "node:path";
 import { dial, redisNodes } from "../redis/nodes.ts";
 import { OK, times } from "../redis/wire.ts";
-import { untilFormed } from "../support/http/until-answer.ts";
-import { freePort } from "../support/processes/free-port.ts";
 import type { GroupNode } from "../support/processes/kvnode-process.ts";
 import { logged } from "../support/processes/nodes.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
@@ -139,13 +137,7 @@ test("earlier damage is found in the background, and then refused", async () => 
 });
 
 test("a worker starts from the image of its partitions", async () => {
-  const shared = { PARTITIONS: "4", REPLICAS: "1", HEARTBEAT_INTERVAL: "100ms" };
-  const PORT = String(freePort());
-  const controller = { ROLE: "controller", DATA_DIR: directory(), WORKERS: `127.0.0.1:${PORT}` };
-  const { url: CONTROLLER } = nodes.start({ ...shared, ...controller });
-  const first = nodes.start({ ...shared, NODE_ID: "w1", PORT, CONTROLLER, DATA_DIR: directory() });
-  await nodes.ready(first);
-  await untilFormed(CONTROLLER);
+  const { worker: first } = await nodes.loneWorker(4, { DATA_DIR: directory() });
   await fill(first);
   const before = await run(first, READS);
   await first.stop();

@@ -4,33 +4,24 @@ import { cpSync, rmSync } from "node:fs";
 import type { ControllerStatus } from "#core/contracts/api/status.ts";
 import { call } from "../support/http/call.ts";
 import { untilStatus } from "../support/http/until-answer.ts";
-import { freePort } from "../support/processes/free-port.ts";
 import { type GroupNode, runKvnode, waitUntilReady } from "../support/processes/kvnode-process.ts";
-import type { Env, Three } from "../support/processes/nodes.ts";
+import type { Three } from "../support/processes/nodes.ts";
 import { processFleet } from "../support/processes/process-fleet.ts";
 import { FULL_SUITE } from "../support/runner/tier.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
 
 const fleet = processFleet();
-const { newDirectory } = fleet;
+const { start, newDirectory } = fleet;
 const LOST = Array.from({ length: 20 }, (_, index) => `lost${index}`);
 
-const start = (env: Env) => fleet.start({ ...env, DATA_DIR: env.DATA_DIR ?? newDirectory() });
 const startGroup = () => fleet.startThree(["group", "disk"], { FAILOVER_TIMEOUT: "1s" });
 
 /** Starts a controller and three workers with one partition. The primary comes first. */
 async function startCluster(): Promise<Three> {
-  const shared = fleet.startController({ PARTITIONS: "1" });
-  const url = shared.CONTROLLER;
-  const workers = ["w1", "w2", "w3"].map((NODE_ID) =>
-    start({ ...shared, NODE_ID, PORT: String(freePort()) }),
-  );
-  const formed = async () => {
-    const [partition] = ((await call("GET", `${url}/status`)).body as ControllerStatus).partitions;
-    return partition?.state === "ok" ? partition : undefined;
-  };
-  const { primary } = await waitUntil(formed, { what: "the cluster to form" });
-  await Promise.all(workers.map(waitUntilReady));
+  const own = (at: number) => ({ NODE_ID: `w${at + 1}` });
+  const workers = await fleet.startThree(["cluster", "disk"], own, { PARTITIONS: "1" });
+  const { body } = await call("GET", `${workers[0].env.CONTROLLER}/status`);
+  const primary = (body as ControllerStatus).partitions[0]?.primary;
   return workers.sort((_, { id }) => (id === primary ? 1 : -1)) as Three;
 }
 

@@ -14,12 +14,8 @@ import {
 } from "../support/faults/s3-proxy.ts";
 import { call } from "../support/http/call.ts";
 import { freePort } from "../support/processes/free-port.ts";
-import {
-  type Group,
-  runKvnode,
-  startGroup,
-  startKvnode,
-} from "../support/processes/kvnode-process.ts";
+import { runKvnode, startKvnode } from "../support/processes/kvnode-process.ts";
+import { type Group, startGroup } from "../support/processes/leader-group.ts";
 import {
   BUCKET,
   HAS_S3,

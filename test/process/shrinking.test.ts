@@ -7,13 +7,8 @@ import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 import { RUNTIME_ENVIRONMENT } from "#tools/lab/cluster/runtime-environment.ts";
 import { untilFormed } from "../support/http/until-answer.ts";
 import { freePorts } from "../support/processes/free-port.ts";
-import {
-  endProcesses,
-  type GroupNode,
-  runKvnode,
-  startNode,
-  waitUntilReady,
-} from "../support/processes/kvnode-process.ts";
+import { type GroupNode, runKvnode } from "../support/processes/kvnode-process.ts";
+import { Nodes } from "../support/processes/nodes.ts";
 import { MEMORY_AS_SHIPPED } from "../support/processes/runtime-tuning.ts";
 import { FAST_ROOT, temporaryDirectories } from "../support/runner/temporary-directory.ts";
 import { LONG_SUITE } from "../support/runner/tier.ts";
@@ -32,10 +27,11 @@ const SURVIVORS = new Set(KEYS.filter(() => random.next() < 0.1));
 const DOOMED = KEYS.filter((key) => !SURVIVORS.has(key));
 
 const newDirectory = temporaryDirectories(FAST_ROOT);
+const started = new Nodes();
 let redis: Redis;
 afterEach(async () => {
   redis.disconnect();
-  await endProcesses();
+  await started[Symbol.asyncDispose]();
 });
 
 type Shape = "group" | "cluster";
@@ -46,7 +42,7 @@ async function start(shape: Shape, options: { durable: boolean; replicas?: numbe
   const [controllerPort, redisPort = 0, ...ports] = freePorts(4);
   const addresses = ports.map((port) => `127.0.0.1:${port}`);
   const directory = newDirectory();
-  const common = { ...RUNTIME_ENVIRONMENT, ...MEMORY_AS_SHIPPED, HOST: "127.0.0.1" };
+  const common = { ...RUNTIME_ENVIRONMENT, ...MEMORY_AS_SHIPPED };
   const controller = `127.0.0.1:${controllerPort}`;
   const cluster = { PARTITIONS: "8", REPLICAS: `${replicas}`, WRITE_QUORUM: `${replicas}` };
   const worker = { ...cluster, ROLE: "worker", CONTROLLER: controller };
@@ -55,7 +51,7 @@ async function start(shape: Shape, options: { durable: boolean; replicas?: numbe
       ? [{ ROLE: "leader", FOLLOWERS: `${addresses[1]}` }, { ROLE: "follower" }]
       : [worker, worker];
   if (shape !== "group") {
-    startNode({
+    started.start({
       ...common,
       ...cluster,
       ROLE: "controller",
@@ -67,7 +63,7 @@ async function start(shape: Shape, options: { durable: boolean; replicas?: numbe
     });
   }
   const nodes = roles.map((role, at) =>
-    startNode({
+    started.start({
       ...common,
       ...role,
       NODE_ID: `node${at}`,
@@ -76,7 +72,7 @@ async function start(shape: Shape, options: { durable: boolean; replicas?: numbe
       ...(durable && { DATA_DIR: join(directory, `node${at}`) }),
     }),
   );
-  await Promise.all(nodes.map(waitUntilReady));
+  await started.ready(...nodes);
   if (shape !== "group") await untilFormed(`http://${controller}`);
   redis = new Redis(redisPort, "127.0.0.1");
   const emptyBytes = Math.max(...(await Promise.all(nodes.map(residentBytes))));
@@ -154,6 +150,6 @@ test.if(LONG_SUITE)("a worker whose partitions have moved away shrinks", async (
   const receiver = nodes[0] as GroupNode;
   redis.disconnect();
   await receiver.stop("SIGKILL");
-  await waitUntilReady(startNode(receiver.env));
+  await started.ready(started.start(receiver.env));
   expect(await (await fetch(`${receiver.url}/digest`)).json()).toMatchObject({ keys: KEYS.length });
 });

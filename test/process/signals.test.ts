@@ -5,7 +5,8 @@ import { readFileSync } from "node:fs";
 import { constants } from "node:os";
 import { untilReady } from "../support/http/until-answer.ts";
 import { freePort, freePorts } from "../support/processes/free-port.ts";
-import { KVNODE_COMMAND, startGroup } from "../support/processes/kvnode-process.ts";
+import { KVNODE_COMMAND } from "../support/processes/kvnode-process.ts";
+import { startGroup } from "../support/processes/leader-group.ts";
 import { AS_PID_1, CAN_BE_PID_1, childOf } from "./stop/process-one.ts";
 
 const ENVIRONMENT = {

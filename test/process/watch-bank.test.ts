@@ -5,10 +5,11 @@ import { connect } from "#tools/client/connect.ts";
 import { ACCOUNTS, BALANCE, Ledger, TOTAL, transfer } from "../support/data/bank.ts";
 import { call } from "../support/http/call.ts";
 import { untilReplicated } from "../support/http/until-replicated.ts";
-import { freePorts } from "../support/processes/free-port.ts";
-import { startKvnode, startNode, waitUntilReady } from "../support/processes/kvnode-process.ts";
+import { startKvnode } from "../support/processes/kvnode-process.ts";
+import { processFleet } from "../support/processes/process-fleet.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
 
+const fleet = processFleet();
 const statusOf = async (url: string): Promise<StatusAnswer> =>
   (await call("GET", `${url}/status?data=false`)).body;
 
@@ -28,13 +29,10 @@ function ledgerOf(output: string): Ledger {
 }
 
 test("outside gaps, watchers of bank transfers always see the same total", async () => {
-  const ports = freePorts(3);
-  const urls = ports.map((port) => `http://127.0.0.1:${port}`);
-  const env = { MEMBERS: urls.join(), FAILOVER_TIMEOUT: "1s", MIN_DELAY: "0ms", MAX_DELAY: "10ms" };
-  const nodes = ports.map((port, at) => startNode({ ...env, PORT: `${port}`, ADDRESS: urls[at]! }));
-  await Promise.all(nodes.map((node) => waitUntilReady(node)));
-  const roles = await Promise.all(urls.map(statusOf));
-  const leader = nodes[roles.findIndex(({ role }) => role === "leader")]!;
+  const env = { FAILOVER_TIMEOUT: "1s", MIN_DELAY: "0ms", MAX_DELAY: "10ms" };
+  const nodes = await fleet.startThree(["group", "memory"], env);
+  const urls = nodes.map(({ url }) => url);
+  const leader = await fleet.nodes.leaderAmong(nodes);
   const [paused, other] = nodes.filter((node) => node !== leader);
   const kv = connect([other!.url, leader.url]);
   await kv.batch({ do: ACCOUNTS.map((put) => ({ put, value: BALANCE })) });

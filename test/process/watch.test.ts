@@ -3,11 +3,11 @@ import { describe, expect, test } from "bun:test";
 import {
   type KvnodeProcess,
   runKvnode,
-  startGroup,
   startKvnode,
   startNode,
   waitUntilReady,
 } from "../support/processes/kvnode-process.ts";
+import { startGroup } from "../support/processes/leader-group.ts";
 import { startLocalCluster } from "../support/processes/local-cluster.ts";
 import { longCommand, startAlone } from "../support/processes/long-command.ts";
 import { temporaryDirectories } from "../support/runner/temporary-directory.ts";

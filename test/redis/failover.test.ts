@@ -1,8 +1,8 @@
 /** Clients of a surviving node, while real leaders are frozen and killed. */
 import { expect, test } from "bun:test";
 import { NO_LAG } from "../support/faults/lagging-follower.ts";
-import { freePorts } from "../support/processes/free-port.ts";
 import type { GroupNode } from "../support/processes/kvnode-process.ts";
+import { memberSettings } from "../support/processes/nodes.ts";
 import { dial, redisNodes } from "./nodes.ts";
 import { OK, times } from "./wire.ts";
 
@@ -30,12 +30,10 @@ function counters(node: GroupNode, stack: DisposableStack) {
 }
 
 test("forwarded writes are applied once and get their replies, through two failovers", async () => {
-  const ports = freePorts(5);
-  const MEMBERS = ports.map((port) => `127.0.0.1:${port}`).join();
   // The timeout is longer than the test, so only a new leader can end a call to the frozen one.
-  const env = { MEMBERS, FAILOVER_TIMEOUT: "2s", REPLICATION_TIMEOUT: "5m" };
+  const env = { FAILOVER_TIMEOUT: "2s", REPLICATION_TIMEOUT: "5m" };
   // The last quorum needs every survivor, so hundreds of writes in a row would wait for a lag.
-  let alive = ports.map((port) => nodes.start({ ...env, ...NO_LAG, PORT: String(port) }));
+  let alive = memberSettings(5).map((place) => nodes.start({ ...env, ...NO_LAG, ...place }));
   await nodes.ready(...alive);
   for (const signal of ["SIGSTOP", "SIGKILL"] as const) {
     await nodes.upgraded(...alive);

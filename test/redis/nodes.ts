@@ -54,6 +54,24 @@ class RedisNodes extends Nodes {
     return { leader, follower };
   }
 
+  /** A controller and its only worker, w1. Resolves when all partitions are placed. */
+  async loneWorker(partitions: number, env: Env = {}) {
+    const shape = { PARTITIONS: `${partitions}`, REPLICAS: "1", HEARTBEAT_INTERVAL: "100ms" };
+    const PORT = String(freePort());
+    const own = { ROLE: "controller", DATA_DIR: this.#directory(), WORKERS: `127.0.0.1:${PORT}` };
+    const controller = this.start({ ...shape, ...own });
+    const worker = this.start({
+      ...shape,
+      NODE_ID: "w1",
+      PORT,
+      CONTROLLER: controller.url,
+      ...env,
+    });
+    await this.ready(worker);
+    await this.placed(controller);
+    return { controller, worker };
+  }
+
   /** A real Redis that keeps its files in `cwd`, for comparing replies. */
   async redisServer(port: number, cwd: string, reference: Reference = "Redis 7.4"): Promise<void> {
     const { program } = REFERENCES[reference];

@@ -2,12 +2,8 @@
 import { afterAll, beforeAll, expect, test } from "bun:test";
 import { call } from "../support/http/call.ts";
 import { untilReplicated } from "../support/http/until-replicated.ts";
-import {
-  type Group,
-  type GroupNode,
-  startGroup,
-  stopAll,
-} from "../support/processes/kvnode-process.ts";
+import { type GroupNode, stopAll } from "../support/processes/kvnode-process.ts";
+import { type Group, startGroup } from "../support/processes/leader-group.ts";
 import { PATIENT } from "../support/processes/nodes.ts";
 
 const QUORUM = 3;

@@ -14,7 +14,8 @@ import { expectExit } from "../../support/checks/expect-outcome.ts";
 import { type Dump, dumpServer, runCommands } from "../../support/data/redis-dataset.ts";
 import { Credentials } from "../../support/processes/credentials.ts";
 import { freePorts, HOST } from "../../support/processes/free-port.ts";
-import { runKvnode, startNode, stopAll } from "../../support/processes/kvnode-process.ts";
+import { runKvnode } from "../../support/processes/kvnode-process.ts";
+import { Nodes } from "../../support/processes/nodes.ts";
 import { startRedisServer } from "../../support/processes/redis-server.ts";
 import { has } from "../../support/runner/needs.ts";
 import { SEED } from "../../support/runner/seed.ts";
@@ -78,12 +79,12 @@ test.if(has("TEST_REDIS_7", program !== ""))(
     const credentials = new Credentials(newDirectory());
     const [ports, redisPorts] = [freePorts(3), freePorts(3)];
     const urls = ports.map((port) => `https://${HOST}:${port}`);
-    const shared = { HOST, ...credentials.env, MEMBERS: urls.join(), FAILOVER_TIMEOUT: "2s" };
+    await using group = new Nodes();
+    const shared = { ...credentials.env, MEMBERS: urls.join(), FAILOVER_TIMEOUT: "2s" };
     const nodes = ports.map((port, at) => {
       const own = { PORT: `${port}`, REDIS_PORT: `${redisPorts[at]}`, DATA_DIR: newDirectory() };
-      return startNode({ ...shared, ...own, ADDRESS: urls[at] as string });
+      return group.start({ ...shared, ...own, ADDRESS: urls[at] as string });
     });
-    await using _ = { [Symbol.asyncDispose]: async () => void (await stopAll(nodes, "SIGKILL")) };
     const tls = { ca: credentials.authority.cert };
     const addressOf = (port: number) => ({ port, tls, password: credentials.tokens.admin });
     const as = (holder: "read" | "write") => ({
@@ -116,7 +117,7 @@ test.if(has("TEST_REDIS_7", program !== ""))(
       const leader = nodes[at as number];
       await leader?.stop("SIGKILL");
       await write(10);
-      nodes[at as number] = startNode(leader?.env ?? {});
+      nodes[at as number] = group.start(leader?.env ?? {});
     }
 
     await write(30);

@@ -11,14 +11,9 @@ import {
 } from "../../support/data/redis-dataset.ts";
 import { Credentials, type Holder } from "../../support/processes/credentials.ts";
 import { HOST } from "../../support/processes/free-port.ts";
-import {
-  type Finished,
-  type GroupNode,
-  runKvnode,
-} from "../../support/processes/kvnode-process.ts";
+import { type Finished, runKvnode } from "../../support/processes/kvnode-process.ts";
 import { Nodes } from "../../support/processes/nodes.ts";
 import { temporaryDirectories } from "../../support/runner/temporary-directory.ts";
-import { waitUntil } from "../../support/runner/wait-until.ts";
 import { CUT, mark, put, written } from "../../unit/tools/cli/archive/archives.ts";
 import { Archived, type Single, startSingle } from "./archived.ts";
 
@@ -231,12 +226,7 @@ test("an undo needs a write token and a leader, and takes no failover for a writ
   const archive = new Archived(join(newDirectory(), "archive"), launchAs("read"));
   const words = await archived(archive, second.url, () => write(2));
   await first.stop("SIGKILL");
-  const leaderOf = async (node: GroupNode) => {
-    const { body } = await nodes.ask(node, "GET /status?data=false", { as: "read" });
-    return body.role === "leader" ? node : undefined;
-  };
-  const findLeader = async () => (await leaderOf(second)) ?? (await leaderOf(third));
-  const leader = await waitUntil(findLeader, { what: "a leader" });
+  const leader = await nodes.leaderAmong([second, third]);
   const follower = leader === second ? third : second;
   await nodes.ready(leader, follower);
   const undo = (holder: Holder) =>

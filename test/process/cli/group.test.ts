@@ -2,13 +2,8 @@
 import { afterAll, beforeAll, describe, expect, test } from "bun:test";
 import { expectExit, REFUSED } from "../../support/checks/expect-outcome.ts";
 import { freePort } from "../../support/processes/free-port.ts";
-import {
-  type Group,
-  runKvnode,
-  startGroup,
-  startNode,
-  waitUntilReady,
-} from "../../support/processes/kvnode-process.ts";
+import { runKvnode, waitUntilReady } from "../../support/processes/kvnode-process.ts";
+import { type Group, startGroup } from "../../support/processes/leader-group.ts";
 import { waitUntil } from "../../support/runner/wait-until.ts";
 
 describe("the commands with a group of three", () => {
@@ -179,7 +174,7 @@ describe("the commands with a group of three", () => {
     expect(await run(["health", "--ready"])).toMatchObject({ code: 1 });
     expectExit(await run(["health", "--ready", "--wait", "200ms"]), 1, "is not ready");
 
-    const again = startNode(gone!.env);
+    const again = group.nodes.restart(gone!.id);
     group.followers[0] = again;
     await waitUntilReady(again);
     const stdout = `${leader} is ready\n${again.url} is ready\n`;

@@ -2,13 +2,8 @@
 import { afterEach } from "bun:test";
 import { connect as connectTo, createServer } from "node:net";
 import { Cluster, Redis } from "ioredis";
-import { untilFormed } from "../../support/http/until-answer.ts";
-import { freePort, freePorts } from "../../support/processes/free-port.ts";
-import {
-  type GroupNode,
-  startKvnode,
-  waitUntilReady,
-} from "../../support/processes/kvnode-process.ts";
+import { freePort } from "../../support/processes/free-port.ts";
+import { type GroupNode, startKvnode } from "../../support/processes/kvnode-process.ts";
 import type { Env } from "../../support/processes/nodes.ts";
 import { processFleet } from "../../support/processes/process-fleet.ts";
 import { startRedisServer } from "../../support/processes/redis-server.ts";
@@ -79,26 +74,17 @@ export function followServers() {
     env: Env = {},
     onDisk = false,
   ) {
-    const ports = freePorts(kind === "node" ? 1 : 3);
-    const group = { MEMBERS: ports.map((it) => `${HOST}:${it}`).join(), FAILOVER_TIMEOUT: "2s" };
-    const shared: Env =
-      kind === "cluster" ? fleet.startController(env) : kind === "group" ? group : {};
-    const nodes = ports.map((port, at) =>
-      fleet.start({
-        ...shared,
-        ...env,
-        ...(onDisk && { DATA_DIR: newDirectory() }),
-        NODE_ID: `n${at}`,
-        PORT: `${port}`,
-        REDIS_PORT: `${freePort()}`,
-      }),
-    );
-    await Promise.all(nodes.map(waitUntilReady));
-    if (shared.CONTROLLER !== undefined) await untilFormed(shared.CONTROLLER);
+    const own = (at: number) => ({
+      ...env,
+      ...(onDisk && { DATA_DIR: newDirectory() }),
+      NODE_ID: `n${at}`,
+      REDIS_PORT: `${freePort()}`,
+    });
+    const nodes =
+      kind === "node" ? [fleet.start(own(0))] : await fleet.startThree([kind, "memory"], own, env);
+    await fleet.nodes.ready(...nodes);
     const [first, port] = [nodes[0] as GroupNode, Number(nodes.at(-1)?.env.REDIS_PORT)];
-    await waitUntil(async () =>
-      /"upgraded":true/.test(await (await fetch(`${first.url}/status`)).text()),
-    );
+    await fleet.nodes.upgraded(first);
     return { nodes, first, port, client: connect(port), url: first.url };
   }
 

@@ -40,7 +40,7 @@ async function addStalled(group: ChangingGroup, proxy: CuttingProxy): Promise<st
 test("a member that is down goes first and the leader last, while no write fails", async () => {
   const credentials = new Credentials(fleet.newDirectory());
   const options = { failover: "automatic", credentials, env: PATIENT } as const;
-  const group = await new ChangingGroup(fleet, options).create(5);
+  const group = await new ChangingGroup(options).create(5);
   const leader = await group.leader();
   const [down, kept, other, up] = group.members.filter((node) => node !== leader) as Five;
   await down.stop("SIGKILL");
@@ -66,7 +66,7 @@ test("a member that is down goes first and the leader last, while no write fails
 
 test("a wrong list changes nothing, and a learner is canceled first", async () => {
   const env = { WRITE_QUORUM: "1", REPLICATION_TIMEOUT: "10s" };
-  const group = await new ChangingGroup(fleet, { failover: "manual", env }).create(3);
+  const group = await new ChangingGroup({ failover: "manual", env }).create(3);
   const [first, second, third] = group.members as Five;
   const reader = await group.add("--read-only");
   using proxy = new CuttingProxy();
@@ -98,7 +98,7 @@ test("a wrong list changes nothing, and a learner is canceled first", async () =
 
 test("without a leader, it succeeds only if no member knows one to remove", async () => {
   const env = { WRITE_QUORUM: "1", REPLICATION_TIMEOUT: "10s" };
-  const group = await new ChangingGroup(fleet, { failover: "manual", env }).create(3);
+  const group = await new ChangingGroup({ failover: "manual", env }).create(3);
   const [leader, informed, outdated] = group.members as Five;
   const founders = keeping(...group.members);
   await outdated.stop("SIGKILL");
@@ -130,7 +130,7 @@ test("without a leader, it succeeds only if no member knows one to remove", asyn
 test.if(LONG_SUITE)("a second run completes what a killed run and leader began", async () => {
   // Each step of a removal takes this long, so that the kills arrive before the last one.
   const env = { MIN_DELAY: "100ms", MAX_DELAY: "150ms", REPLICATION_TIMEOUT: "10s" };
-  const group = await new ChangingGroup(fleet, { failover: "automatic", env }).create(5);
+  const group = await new ChangingGroup({ failover: "automatic", env }).create(5);
   const leader = await group.leader();
   const [kept, other, ...surplus] = group.members.filter((node) => node !== leader) as Five;
   const args = keeping(kept, other);

@@ -1,8 +1,7 @@
 /** A group of real nodes on disk, whose members a test changes with `kvnode member`. */
-import { expect } from "bun:test";
-import { readFileSync } from "node:fs";
+import { expect, onTestFinished } from "bun:test";
 import type { MemberList } from "#core/contracts/api/members.ts";
-import { type Answer, answerOf } from "../../support/http/call.ts";
+import type { Answer } from "../../support/http/call.ts";
 import type { Credentials } from "../../support/processes/credentials.ts";
 import { freePort, freePorts } from "../../support/processes/free-port.ts";
 import {
@@ -10,8 +9,8 @@ import {
   type GroupNode,
   runKvnode,
 } from "../../support/processes/kvnode-process.ts";
-import type { Env } from "../../support/processes/nodes.ts";
-import type { processFleet } from "../../support/processes/process-fleet.ts";
+import { type Env, Nodes } from "../../support/processes/nodes.ts";
+import { FAST_ROOT } from "../../support/runner/temporary-directory.ts";
 import { waitUntil } from "../../support/runner/wait-until.ts";
 
 /** With `automatic`, nodes have FAILOVER_TIMEOUT and MEMBERS. Otherwise the first has FOLLOWERS. */
@@ -28,18 +27,20 @@ export interface GroupOptions {
 const REPORTED_LINES = 15;
 const STATUS_MS_MAX = 3_000;
 
+/** Create it inside a test. Its nodes are killed after that test. */
 export class ChangingGroup {
   /** The newest process of each node, including those that are not members, by name. */
-  readonly #nodes = new Map<string, GroupNode>();
+  readonly #started = new Map<string, GroupNode>();
   /** The newest process of each node that is expected to be a member, by name. */
   readonly #members = new Map<string, GroupNode>();
-  readonly #fleet: ReturnType<typeof processFleet>;
+  readonly #nodes: Nodes;
   readonly options: GroupOptions;
   #named = 0;
 
-  constructor(fleet: ReturnType<typeof processFleet>, options: GroupOptions) {
-    this.#fleet = fleet;
+  constructor(options: GroupOptions) {
+    this.#nodes = new Nodes(options.credentials);
     this.options = options;
+    onTestFinished(() => this.#nodes[Symbol.asyncDispose]());
   }
 
   get members(): GroupNode[] {
@@ -49,7 +50,7 @@ export class ChangingGroup {
   /** The options of a TLS connection to a node, if the group uses TLS. */
   get tls(): { readonly ca: string } | undefined {
     const { credentials } = this.options;
-    return credentials && { ca: readFileSync(credentials.tls.TLS_CA, "utf8") };
+    return credentials && { ca: credentials.authority.cert };
   }
 
   /** Creates the group, and resolves when all of its nodes are up. */
@@ -76,11 +77,10 @@ export class ChangingGroup {
 
   /** Starts a process with this node's settings, except for `env`. */
   start(node: Pick<GroupNode, "env">, env: Env = {}): GroupNode {
-    const started = this.#fleet.start({ ...node.env, ...env });
-    const replacement = { ...started, url: this.#urlOf(Number(started.env.PORT)) };
-    this.#nodes.set(started.id, replacement);
-    if (this.#members.has(started.id)) this.expectMember(replacement);
-    return replacement;
+    const started = this.#nodes.start({ LOG_FORMAT: "json", ...node.env, ...env });
+    this.#started.set(started.id, started);
+    if (this.#members.has(started.id)) this.expectMember(started);
+    return started;
   }
 
   /** Kills the node and starts it on another port. Only its own MEMBERS gets the new address. */
@@ -133,28 +133,14 @@ export class ChangingGroup {
     return runKvnode(args, { env: { KVNODE_URL: at?.url ?? "", ...access } });
   }
 
-  async ask(
-    { url }: { readonly url: string },
-    method: string,
-    path: string,
-    body?: object,
-  ): Promise<Answer> {
-    const { tls, options } = this;
-    const request = { method, headers: { ...options.credentials?.as("admin") } };
-    const content = body && { body: JSON.stringify(body) };
-    return answerOf(await fetch(`${url}${path}`, { ...request, ...content, ...(tls && { tls }) }));
+  ask(node: Pick<GroupNode, "url">, method: string, path: string, body?: object): Promise<Answer> {
+    const as = this.options.credentials && "admin";
+    return this.#nodes.ask(node, `${method} ${path}`, { as, body });
   }
 
   /** Waits until one of these nodes leads. */
   leader(among = this.members): Promise<GroupNode> {
-    const find = async () => {
-      for (const node of among) {
-        const status = await this.ask(node, "GET", "/status?data=false").catch(() => undefined);
-        if (status?.body.role === "leader") return node;
-      }
-      return undefined;
-    };
-    return waitUntil(find, { what: "a leader" });
+    return this.#nodes.leaderAmong(among);
   }
 
   /** Waits until the leader lists exactly the expected members, and all of them are ready. */
@@ -193,7 +179,7 @@ export class ChangingGroup {
       const lines = `${node.stdout()}${node.stderr()}`.trimEnd().split("\n");
       return [`${node.id} (${node.url}): ${status}`, ...lines.slice(-REPORTED_LINES)].join("\n  ");
     };
-    return (await Promise.all([...this.#nodes.values()].map(describe))).join("\n");
+    return (await Promise.all([...this.#started.values()].map(describe))).join("\n");
   }
 
   #roleAmong(urls: readonly string[]): Env {
@@ -205,7 +191,7 @@ export class ChangingGroup {
     const { credentials, env } = this.options;
     this.#named += 1;
     const place = { NODE_ID: `node${this.#named}`, PORT: String(port) };
-    const own = { REDIS_PORT: String(freePort()), DATA_DIR: this.#fleet.newDirectory() };
+    const own = { REDIS_PORT: String(freePort()), DATA_DIR: this.#nodes.newDirectory(FAST_ROOT) };
     return this.start({ env: { ...place, ...own, ...role, ...credentials?.env, ...env } });
   }
 

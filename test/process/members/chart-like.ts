@@ -1,8 +1,7 @@
 /** Groups on disk with the settings of the Helm chart: MEMBERS, AUTO_JOIN and a secret. */
 import { EPOCHS_KEPT } from "#core/contracts/protocol/group-record.ts";
 import { untilStatus } from "../../support/http/until-answer.ts";
-import type { Env } from "../../support/processes/nodes.ts";
-import { PATIENT } from "../../support/processes/nodes.ts";
+import { type Env, PATIENT } from "../../support/processes/nodes.ts";
 import { failoverGroupOf } from "../../upgrade/deployments.ts";
 import type { Fleet, Place } from "../../upgrade/fleet.ts";
 

@@ -4,16 +4,16 @@ import { cpSync } from "node:fs";
 import { freePorts } from "../../support/processes/free-port.ts";
 import { type GroupNode, stopAll } from "../../support/processes/kvnode-process.ts";
 import type { Env } from "../../support/processes/nodes.ts";
-import { processFleet } from "../../support/processes/process-fleet.ts";
+import { FAST_ROOT, temporaryDirectories } from "../../support/runner/temporary-directory.ts";
 import { waitUntil } from "../../support/runner/wait-until.ts";
 import { ChangingGroup, type Failover } from "./changing-group.ts";
 import { untilSaid } from "./operator.ts";
 
-const fleet = processFleet();
+const newDirectory = temporaryDirectories(FAST_ROOT);
 const FAILOVERS = ["automatic", "manual"] as const;
 
 function groupOfThree(failover: Failover, env: Env = {}): Promise<ChangingGroup> {
-  return new ChangingGroup(fleet, { failover, env: { WRITE_QUORUM: "1", ...env } }).create(3);
+  return new ChangingGroup({ failover, env: { WRITE_QUORUM: "1", ...env } }).create(3);
 }
 
 /** Repeats the write until it is acknowledged, because a stall can cost the leader its quorum. */
@@ -67,12 +67,12 @@ test("an empty node at an added member's address is readmitted, and a copy is no
   await group.remove(first);
   await put(group, "before");
   await added.stop("SIGKILL");
-  const emptied = group.start(added, { DATA_DIR: fleet.newDirectory() });
+  const emptied = group.start(added, { DATA_DIR: newDirectory() });
   await group.settled();
   expect(await group.converged()).toBe(1);
 
   await Promise.all([emptied.stop("SIGKILL"), second.stop("SIGKILL")]);
-  const DATA_DIR = fleet.newDirectory();
+  const DATA_DIR = newDirectory();
   cpSync(emptied.env.DATA_DIR as string, DATA_DIR, { recursive: true });
   group.start(second);
   const original = group.start(emptied);

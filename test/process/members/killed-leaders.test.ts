@@ -3,7 +3,6 @@ import { expect, test } from "bun:test";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 import type { Answer } from "../../support/http/call.ts";
 import type { GroupNode } from "../../support/processes/kvnode-process.ts";
-import { processFleet } from "../../support/processes/process-fleet.ts";
 import { SEED } from "../../support/runner/seed.ts";
 import { waitUntil } from "../../support/runner/wait-until.ts";
 import { checkHistory } from "../torture/checks.ts";
@@ -12,7 +11,6 @@ import { Ledger } from "../torture/ledger.ts";
 import { Load, type Route } from "../torture/load.ts";
 import { ChangingGroup, type Failover } from "./changing-group.ts";
 
-const fleet = processFleet();
 const PROGRESS_MS_MAX = 30_000;
 /** Each step of a change takes this long, so that a kill arrives before the next one. */
 const SLOW_LINKS = { MIN_DELAY: "15ms", MAX_DELAY: "30ms" };
@@ -125,7 +123,7 @@ class Scenario {
 }
 
 async function resize(failover: Failover, sizes: readonly number[]): Promise<string[]> {
-  const group = new ChangingGroup(fleet, { failover, env: SLOW_LINKS });
+  const group = new ChangingGroup({ failover, env: SLOW_LINKS });
   const scenario = new Scenario(await group.create(sizes[0] as number));
   try {
     for (const size of sizes) {

@@ -7,8 +7,7 @@ import { hasPrivateVolumes, PrivateVolume } from "../../support/faults/private-v
 import { call } from "../../support/http/call.ts";
 import { Credentials } from "../../support/processes/credentials.ts";
 import { KVNODE_COMMAND, runKvnode } from "../../support/processes/kvnode-process.ts";
-import type { Env } from "../../support/processes/nodes.ts";
-import { Nodes, PATIENT } from "../../support/processes/nodes.ts";
+import { type Env, Nodes, PATIENT } from "../../support/processes/nodes.ts";
 import { waitUntil } from "../../support/runner/wait-until.ts";
 import {
   failoverGroupOf,

@@ -3,13 +3,11 @@ import { expect, test } from "bun:test";
 import { Wire } from "../../redis/wire.ts";
 import { AS_REDIS_SERVER, type GroupNode } from "../../support/processes/kvnode-process.ts";
 import type { Env } from "../../support/processes/nodes.ts";
-import { processFleet } from "../../support/processes/process-fleet.ts";
 import { LONG_SUITE } from "../../support/runner/tier.ts";
 import { waitUntil } from "../../support/runner/wait-until.ts";
 import { ChangingGroup } from "./changing-group.ts";
 import { StrictWriters } from "./strict-writers.ts";
 
-const fleet = processFleet();
 const PEER_SECRET = "0123456789abcdef0123456789abcdef";
 /** A leader looks for nodes to add twice in this time. */
 const TWO_CHECKS_MS = 1_200;
@@ -18,7 +16,7 @@ function createGroup(size: number, env: Env = {}): Promise<ChangingGroup> {
   // A busy test machine must not count as a fault.
   const patient = { FAILOVER_TIMEOUT: "10s", REPLICATION_TIMEOUT: "10s" };
   const all = { AUTO_JOIN: "true", PEER_SECRET, ...patient, ...env };
-  return new ChangingGroup(fleet, { failover: "automatic", env: all }).create(size);
+  return new ChangingGroup({ failover: "automatic", env: all }).create(size);
 }
 
 async function joinTwo(group: ChangingGroup): Promise<GroupNode[]> {

@@ -28,7 +28,7 @@ async function leaderFirst(group: ChangingGroup): Promise<Three> {
 
 test("it waits through an election until a voter is back, but not without a quorum", async () => {
   const credentials = new Credentials(fleet.newDirectory());
-  const group = await new ChangingGroup(fleet, { failover: "automatic", credentials }).create(3);
+  const group = await new ChangingGroup({ failover: "automatic", credentials }).create(3);
   const [leader, own, other] = await leaderFirst(group);
   const token = { KVNODE_TOKEN: credentials.tokens.read };
   expect(await startHook(leader, WAIT, token).finished).toMatchObject({
@@ -65,7 +65,7 @@ test("it waits through an election until a voter is back, but not without a quor
 });
 
 test.if(LONG_SUITE)("it goes by the stored members, and not by MEMBERS", async () => {
-  const group = await new ChangingGroup(fleet, { failover: "automatic" }).create(1);
+  const group = await new ChangingGroup({ failover: "automatic" }).create(1);
   const [first] = group.members as Three;
   const only = await startHook(first, WAIT).finished;
   expect([only.code, only.stderr]).toEqual([1, expect.stringContaining("needs its only voter")]);
@@ -86,7 +86,7 @@ test.if(LONG_SUITE)("it goes by the stored members, and not by MEMBERS", async (
 });
 
 test("a ready stranger at a voter's address neither counts nor gets the token", async () => {
-  const group = await new ChangingGroup(fleet, { failover: "automatic" }).create(3);
+  const group = await new ChangingGroup({ failover: "automatic" }).create(3);
   const [leader, , gone] = await leaderFirst(group);
   await gone.stop("SIGKILL");
   const isDown = async () => (await group.ask(leader, "GET", "/members")).text.includes('"down"');
@@ -126,7 +126,7 @@ test("it works while a rolling restart changes TLS and the tokens", async () => 
 });
 
 test.if(LONG_SUITE)("a frozen leader does not count, and does not end the wait", async () => {
-  const group = await new ChangingGroup(fleet, { failover: "automatic" }).create(3);
+  const group = await new ChangingGroup({ failover: "automatic" }).create(3);
   const [leader, own] = await leaderFirst(group);
   leader.kill("SIGSTOP");
   const waiting = startHook(own, WAIT);

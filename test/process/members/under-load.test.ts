@@ -2,12 +2,12 @@
 import { expect, test } from "bun:test";
 import { Credentials } from "../../support/processes/credentials.ts";
 import type { GroupNode } from "../../support/processes/kvnode-process.ts";
-import { processFleet } from "../../support/processes/process-fleet.ts";
+import { FAST_ROOT, temporaryDirectories } from "../../support/runner/temporary-directory.ts";
 import { LONG_SUITE } from "../../support/runner/tier.ts";
 import { ChangingGroup, type GroupOptions } from "./changing-group.ts";
 import { StrictWriters } from "./strict-writers.ts";
 
-const fleet = processFleet();
+const newDirectory = temporaryDirectories(FAST_ROOT);
 
 /**
  * Adds members and removes leaders to reach each size in turn, with clients at every member.
@@ -17,7 +17,7 @@ async function resize(options: GroupOptions, sizes: readonly number[]): Promise<
   // A busy test machine must not count as a fault.
   const automatic = options.failover === "automatic" && { FAILOVER_TIMEOUT: "10s" };
   const env = { REPLICATION_TIMEOUT: "10s", ...automatic };
-  const group = await new ChangingGroup(fleet, { ...options, env }).create(sizes[0] as number);
+  const group = await new ChangingGroup({ ...options, env }).create(sizes[0] as number);
   const writers = new Map<GroupNode, StrictWriters>();
   const quorums: number[] = [];
   let keys = 0;
@@ -51,7 +51,7 @@ test.if(LONG_SUITE)(
 );
 
 test("no write fails from 3 to 5 to 3 members with TLS and tokens", async () => {
-  const credentials = new Credentials(fleet.newDirectory());
+  const credentials = new Credentials(newDirectory());
   expect(await resize({ failover: "automatic", credentials }, [3, 5, 3])).toEqual([1, 2, 1]);
 });
 

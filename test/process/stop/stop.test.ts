@@ -6,8 +6,6 @@
 import { afterAll, expect, test } from "bun:test";
 import { redisNodes } from "../../redis/nodes.ts";
 import { times } from "../../redis/wire.ts";
-import { untilFormed } from "../../support/http/until-answer.ts";
-import { freePort } from "../../support/processes/free-port.ts";
 import type { GroupNode } from "../../support/processes/kvnode-process.ts";
 import { logged } from "../../support/processes/nodes.ts";
 import { byTier } from "../../support/runner/tier.ts";
@@ -119,13 +117,7 @@ const SCENES: Readonly<Record<string, Scene>> = {
   },
   "a controller whose worker is frozen": {
     async start() {
-      const shape = { PARTITIONS: "2", REPLICAS: "1", HEARTBEAT_INTERVAL: "100ms" };
-      const PORT = String(freePort());
-      const own = { ROLE: "controller", DATA_DIR: directory(), WORKERS: `127.0.0.1:${PORT}` };
-      const controller = nodes.start({ ...shape, ...own });
-      const worker = nodes.start({ ...shape, NODE_ID: "w1", PORT, CONTROLLER: controller.url });
-      await nodes.ready(worker);
-      await untilFormed(controller.url);
+      const { controller, worker } = await nodes.loneWorker(2);
       return [controller, worker];
     },
     freezesOthers: true,

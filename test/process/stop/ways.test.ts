@@ -14,12 +14,11 @@ import {
   type Launch,
   startKvnode,
 } from "../../support/processes/kvnode-process.ts";
-import { logged } from "../../support/processes/nodes.ts";
+import { type Env, logged, memberSettings } from "../../support/processes/nodes.ts";
 import { byTier, LONG_SUITE } from "../../support/runner/tier.ts";
 import { waitUntil } from "../../support/runner/wait-until.ts";
 import { AS_PID_1, CAN_BE_PID_1, childOf } from "./process-one.ts";
 
-type Env = Readonly<Record<string, string>>;
 type Way = (env: Env) => Launch & { readonly args: readonly string[] };
 
 const ROOT = join(import.meta.dir, "../../..");
@@ -67,11 +66,7 @@ function start(way: Way, env: Env) {
 
 /** The settings of three members. They elect no leader during a test, except by a handover. */
 function members() {
-  const ports = freePorts(3);
-  const MEMBERS = ports.map((port) => `${HOST}:${port}`).join();
-  const settings = ports.map(
-    (port): Env => ({ MEMBERS, PORT: `${port}`, FAILOVER_TIMEOUT: "600s" }),
-  );
+  const settings = memberSettings(3).map((place): Env => ({ ...place, FAILOVER_TIMEOUT: "600s" }));
   return settings as [Env, Env, Env];
 }
 

@@ -74,10 +74,7 @@ test.each(["SIGKILL", "SIGSTOP", "SIGTERM"] as const)(
     using local = await blockAt(leader, "BLPOP local 0");
     leader.kill(signal);
     // A write that is sent to the frozen leader would wait for its whole timeout.
-    const leads = async (node: GroupNode) =>
-      (await nodes.ask(node, "GET /status?data=false")).body.role === "leader";
-    await waitUntil(async () => (await leads(one)) || leads(other), { what: "a new leader" });
-    const heir = (await leads(one)) ? one : other;
+    const heir = await nodes.leaderAmong([one, other]);
     await accepted(heir, "RPUSH first job");
     await accepted(heir, "ZADD second 1 job");
     expect(await first.reply()).toBe(encode("first job"));

@@ -1,7 +1,7 @@
 /** Fields that expire on real nodes: a million at once, and in failovers, restarts and moves. */
 import { expect, test } from "bun:test";
-import { freePorts } from "../../support/processes/free-port.ts";
 import { type GroupNode, stopAll } from "../../support/processes/kvnode-process.ts";
+import { memberSettings } from "../../support/processes/nodes.ts";
 import { waitUntil } from "../../support/runner/wait-until.ts";
 import { dial, redisNodes } from "../nodes.ts";
 import { bulk, times, type Wire } from "../wire.ts";
@@ -96,9 +96,9 @@ async function expectExpiry(node: GroupNode, tags: readonly string[], endMs: num
 }
 
 test("fields expire in time after a failover, and after a restart of all nodes", async () => {
-  const ports = freePorts(3);
-  const env = { MEMBERS: ports.map((port) => `127.0.0.1:${port}`).join(), FAILOVER_TIMEOUT: "2s" };
-  const all = ports.map((port) => nodes.start({ ...env, PORT: `${port}`, DATA_DIR: directory() }));
+  const all = memberSettings(3).map((place) =>
+    nodes.start({ ...place, FAILOVER_TIMEOUT: "2s", DATA_DIR: directory() }),
+  );
   await nodes.ready(...all);
   await nodes.upgraded(...all);
   const leader = await nodes.leaderAmong(all);

@@ -1,5 +1,3 @@
-/** Commands for `kvnode prove` that kill, start, freeze and resume a test's nodes. */
-import { type GroupNode, startNode, stopAll } from "../processes/kvnode-process.ts";
 import { serveLocally } from "../stand-ins/local-server.ts";
 
 /** The fault actions. Each takes a node ID and resolves when it is done. */
@@ -30,24 +28,5 @@ export function startFaultServer(deeds: FaultActions): FaultServer {
     flags: Object.keys(deeds).flatMap((deed) => [`--${deed}`, commandOf(deed)]),
     done,
     stop: () => server.stop(true),
-  };
-}
-
-/** Lets these nodes be stopped and restarted one by one. */
-export function restartable(started: readonly GroupNode[]) {
-  const nodes = new Map(started.map((node) => [node.id, node]));
-  const nodeOf = (id: string): GroupNode => {
-    const node = nodes.get(id);
-    if (node === undefined) throw new Error(`there is no node ${id}`);
-    return node;
-  };
-  return {
-    kill: (id: string) => nodeOf(id).stop("SIGKILL"),
-    start(id: string): void {
-      nodes.set(id, startNode(nodeOf(id).env));
-    },
-    freeze: (id: string) => nodeOf(id).kill("SIGSTOP"),
-    thaw: (id: string) => nodeOf(id).kill("SIGCONT"),
-    stop: (signal?: NodeJS.Signals) => stopAll([...nodes.values()], signal),
   };
 }

@@ -15,7 +15,6 @@ import { PROGRAM } from "#tools/cli/process.ts";
 import { withLag } from "../faults/lagging-follower.ts";
 import { type WaitOptions, waitUntil } from "../runner/wait-until.ts";
 import { asRedisServer } from "./as-redis-server.ts";
-import { freePorts } from "./free-port.ts";
 import { inMemory } from "./in-memory.ts";
 import { tuningFor } from "./runtime-tuning.ts";
 
@@ -189,41 +188,6 @@ export interface GroupNode extends KvnodeProcess {
   readonly url: string;
   /** Its environment, for restarting the same node. */
   readonly env: Readonly<Record<string, string>>;
-}
-
-export interface Group extends AsyncDisposable {
-  readonly leader: GroupNode;
-  readonly followers: GroupNode[];
-  /** Sends SIGTERM to all nodes and waits until they exit. */
-  stop(): Promise<void>;
-}
-
-/** Starts a leader and its followers as separate processes. Resolves when all are ready. */
-export async function startGroup(options: {
-  readonly followers: number;
-  /** For every node: WRITE_QUORUM, MAX_DELAY … */
-  readonly env?: Readonly<Record<string, string>>;
-}): Promise<Group> {
-  const [leaderPort = 0, ...ports] = freePorts(options.followers + 1);
-  const common = { HOST: "127.0.0.1", LOG_FORMAT: "json", ...options.env };
-  const followers = ports.map((port, index) =>
-    startNode({
-      ...common,
-      ROLE: "follower",
-      NODE_ID: `follower${index + 1}`,
-      PORT: String(port),
-    }),
-  );
-  const leader = startNode({
-    ...common,
-    ROLE: "leader",
-    NODE_ID: "leader",
-    PORT: String(leaderPort),
-    FOLLOWERS: ports.map((port) => `127.0.0.1:${port}`).join(","),
-  });
-  const stop = async () => void (await stopAll([leader, ...followers]));
-  await Promise.all([leader, ...followers].map(waitUntilReady));
-  return { leader, followers, stop, [Symbol.asyncDispose]: stop };
 }
 
 /** Starts `kvnode serve` with these settings; NODE_ID and PORT must be among them. */

@@ -2,14 +2,13 @@
 import { afterAll, beforeAll } from "bun:test";
 import { freePort } from "./free-port.ts";
 import {
-  type Group,
   type GroupNode,
   type KvnodeProcess,
-  startGroup,
   startKvnode,
   startNode,
   waitUntilReady,
 } from "./kvnode-process.ts";
+import { type Group, startGroup } from "./leader-group.ts";
 
 export interface LongCommand {
   readonly group: Group;
