@@ -1,5 +1,6 @@
 /**
- * Builds the executable: `bun scripts/build.ts [--quiet] [--target bun-linux-arm64] [--out FILE]`.
+ * Builds the executable:
+ * `bun scripts/build.ts [--quiet] [--no-trim] [--target bun-linux-arm64] [--out FILE]`.
  *
  * Bytecode cuts the startup time to a third. The embedded source map and unminified names keep
  * stack traces readable on a machine that has only the executable.
@@ -12,13 +13,17 @@ import { requireNotices } from "./licenses.ts";
 import { PROGRAM } from "./program.ts";
 
 const { values: options } = parseArgs({
+  allowNegative: true,
   options: {
     quiet: { type: "boolean", default: false },
+    // Only Bun's own releases can be trimmed.
+    trim: { type: "boolean", default: true },
     target: { type: "string" },
     out: { type: "string", default: "dist/kvnode" },
   },
 });
 
+const isLinux = (options.target ?? `bun-${process.platform}`).startsWith("bun-linux");
 const startedAt = new Date();
 // Build in a temporary directory and rename, because a running executable cannot be overwritten.
 const scratch = join(dirname(options.out), `.build-${process.pid}`);
@@ -36,6 +41,9 @@ const result = await Bun.build({
     autoloadBunfig: false,
     // See HEADER_BYTES_MAX in src/server/http/server/server.ts.
     execArgv: ["--max-http-header-size=65536"],
+    // Removes Bun's own command line, which is over a third of the file, and keeps every API and
+    // the JIT. The option is experimental, so it is used only on Linux, where CI tests the result.
+    trim: options.trim && isLinux,
   },
   bytecode: true,
   // Code behind an `import()` then takes no memory until it is used.
@@ -49,8 +57,7 @@ if (!result.success || result.metafile === undefined) {
 }
 requireNotices(Object.keys(result.metafile.inputs));
 
-const { target = `bun-${process.platform}` } = options;
-if (target.startsWith("bun-linux")) {
+if (isLinux) {
   try {
     handleEarlySignals(unfinished);
   } catch (error) {

@@ -22,7 +22,7 @@ export class Writers {
     this.#name = name;
   }
 
-  /** With BUN_BE_BUN, kvnode's executable runs a script, so the cluster needs no second image. */
+  /** kvnode's executable preloads the script, which never ends, so no second image is needed. */
   async start({ repository, tag }: Image, target: Target): Promise<void> {
     const { service, secret, client = "plain" } = target;
     const entrypoints = [join(import.meta.dir, "writers-pod.ts")];
@@ -34,9 +34,8 @@ export class Writers {
       name: "writers",
       image: `${repository}:${tag}`,
       imagePullPolicy: "IfNotPresent",
-      args: ["/writers/main.js"],
       env: [
-        { name: "BUN_BE_BUN", value: "1" },
+        { name: "BUN_OPTIONS", value: "--preload /writers/main.js" },
         { name: "SERVICE", value: service },
         { name: "CLIENT", value: client },
         { name: "PASSWORD", valueFrom: { secretKeyRef: { name: secret, key: "password" } } },

@@ -1,11 +1,16 @@
 /** Inspects the bytes of the executable. */
 import { describe, expect, test } from "bun:test";
-import { readFileSync } from "node:fs";
+import { readFileSync, statSync } from "node:fs";
+import { join } from "node:path";
 import { gzippedPlayground } from "#server/http/pages/playground-file.ts";
 import { allNotices } from "../../scripts/licenses.ts";
+import { read } from "../architecture/sources.ts";
 import { INJECTED_BUGS } from "../simulation/injected-bugs.ts";
 import { runKvnode } from "../support/processes/kvnode-process.ts";
+import { hasLinux } from "../support/runner/needs.ts";
+import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
 
+const newDirectory = temporaryDirectories();
 const EXECUTABLE = process.env.KVNODE_BINARY ?? "";
 
 describe.skipIf(EXECUTABLE === "")("the executable", () => {
@@ -37,4 +42,21 @@ describe.skipIf(EXECUTABLE === "")("the executable", () => {
     expect(bytes.includes((await gzippedPlayground()).toBase64())).toBe(true);
     expect(bytes.includes("node_modules/acorn/")).toBe(false);
   });
+
+  test("names its source files in a stack trace", async () => {
+    const probe = join(newDirectory(), "probe.js");
+    await Bun.write(probe, 'process.on("newListener", () => console.error(new Error().stack));');
+    const env = { BUN_OPTIONS: `--preload ${probe}` };
+    const line = read("src/main.ts")
+      .split("\n")
+      .findIndex((text) => text.startsWith("process.on("));
+    expect((await runKvnode(["--version"], { env })).stderr).toContain(`src/main.ts:${line + 1}:`);
+  });
+
+  test.if(hasLinux("a trimmed executable"))(
+    "is smaller than Bun, whose tools it leaves out",
+    () => {
+      expect(bytes.length).toBeLessThan(statSync(process.execPath).size);
+    },
+  );
 });
