@@ -330,8 +330,8 @@ export function requestBytes({ request: asked, damage: how }: Sent, mark: string
 
 /** How many responses a case must get, or undefined if the node may choose. */
 export function answersDue({ request: asked, damage: how }: Sent): number | undefined {
-  // The runtime may answer an upgrade or invalid HTTP itself. It also closes a connection on which
-  // a request arrives before the previous one is answered.
+  // The runtime may answer an upgrade or invalid HTTP itself. A pipeline ends early if a response
+  // closes the connection.
   const asksForMore = asked.headers.some(([name]) => name === "Upgrade");
   return how.kind === "none" && !asksForMore ? 1 : undefined;
 }

@@ -2,6 +2,7 @@
 import { describe, expect, test } from "bun:test";
 import { once } from "node:events";
 import { connect } from "node:net";
+import { setImmediate } from "node:timers/promises";
 import { times } from "../redis/wire.ts";
 import { openSlowClients } from "../support/faults/slow-clients.ts";
 import { call } from "../support/http/call.ts";
@@ -84,7 +85,7 @@ describe("a node with many slow clients", () => {
     await waitUntilReady(again);
     await waitUntilReady(other);
 
-    // Partial headers have a fixed timeout. Partial bodies and idle clients use IDLE_TIMEOUT.
+    // More bytes do not extend the time for the headers.
     await waitUntil(() => slow.open() + idle.open() === 0, {
       what: "all slow connections to be closed",
       timeoutMs: 25_000,
@@ -154,17 +155,45 @@ test("many runs of kvnode check at once all succeed, and leave no work behind", 
 });
 
 describe("one connection", () => {
-  test("has at most one write in flight, and a pipelined write is never applied", async () => {
-    await using group = await startGroup({ followers: 1, env: { WRITE_QUORUM: "1" } });
-    // The first write stays in flight while the node reads the second.
-    const [follower] = group.followers as [GroupNode];
+  const write = (key: string) =>
+    `PUT /kv/${key} HTTP/1.1\r\nHost: node\r\nContent-Length: 11\r\n\r\n{"value":1}`;
+
+  /** Sends two writes at once. The first stays in flight until the follower continues. */
+  async function pipelineWrites({ leader, followers }: Awaited<ReturnType<typeof startGroup>>) {
+    const [follower] = followers as [GroupNode];
     follower.kill("SIGSTOP");
-    const write = (key: string) =>
-      `PUT /kv/${key} HTTP/1.1\r\nHost: node\r\nContent-Length: 11\r\n\r\n{"value":1}`;
-    const client = await openSlowClients(portOf(group.leader), 1, () => write("a") + write("b"));
-    await waitUntil(() => client.open() === 0, { what: "the connection to be closed" });
+    const client = await openSlowClients(portOf(leader), 1, () => write("a") + write("b"));
+    const statusOf = async (key: string) =>
+      (await call("GET", `${leader.url}/kv/${key}?level=local`)).status;
+    await waitUntil(async () => (await statusOf("a")) === 200, { what: "the first write" });
+    return { client, follower, statusOf };
+  }
+
+  test("has at most one write in flight, and a pipelined write waits for its turn", async () => {
+    await using group = await startGroup({ followers: 1, env: { ...PATIENT, WRITE_QUORUM: "1" } });
+    const { client, follower, statusOf } = await pipelineWrites(group);
+    expect(await statusOf("b")).toBe(404);
     follower.kill("SIGCONT");
-    expect((await call("GET", `${group.leader.url}/kv/b`)).status).toBe(404);
+    const keys = () => client.received[0]?.match(/(?<="key":")\w/g) ?? [];
+    await waitUntil(() => keys().length === 2, { what: "both responses" });
+    expect([...keys()]).toEqual(["a", "b"]);
+    expect(await statusOf("b")).toBe(200);
+    client.close();
+  });
+
+  test("is closed if too many pipelined requests wait, and none of them is applied", async () => {
+    await using group = await startGroup({ followers: 1, env: { ...PATIENT, WRITE_QUORUM: "1" } });
+    const { client, follower, statusOf } = await pipelineWrites(group);
+    // About 640 KiB, in parts that the socket takes whole.
+    for (let part = 0; part < 100; part++) {
+      client.send(write("b").repeat(100));
+      await setImmediate();
+    }
+    await waitUntil(() => client.open() === 0, { what: "the connection to be closed" });
+    expect(client.received).toEqual([""]);
+    follower.kill("SIGCONT");
+    expect((await call("PUT", `${group.leader.url}/kv/c`, { value: 1 })).status).toBe(200);
+    expect(await statusOf("b")).toBe(404);
   });
 });
 

@@ -2,10 +2,9 @@
  * Limits connections. The runtime's server has no hook for new connections, so the design relies on
  * these properties:
  *
- * - A connection has at most one request in progress. It is closed if it sends another before the
- *   response is ready, unless that response is immediate. The exact count of pending requests is
- *   therefore the number of active connections.
- * - A connection that has not sent complete headers is closed after about 12 seconds, even if it
+ * - A connection has at most one request in progress, and pipelined ones wait in the runtime. The
+ *   exact count of pending requests is therefore the number of active connections.
+ * - A connection that has not sent complete headers is closed after the idle timeout, even if it
  *   keeps sending. Only reserved-files.ts can close it earlier.
  * - Idle connections can be closed, but only all at once.
  *
