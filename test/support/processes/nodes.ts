@@ -40,7 +40,7 @@ export interface Asking {
 
 type Addressed = Pick<GroupNode, "url">;
 
-/** Kills its processes and removes its directories when it is disposed of. It can then be reused. */
+/** Disposal kills its processes and removes its directories. It can then be used again. */
 export class Nodes implements AsyncDisposable {
   /** The program that its nodes run. */
   command = KVNODE_COMMAND;
@@ -69,7 +69,7 @@ export class Nodes implements AsyncDisposable {
     return directory;
   }
 
-  /** Starts a node, by default on a free port, and returns at once. Its name is its ID or its URL. */
+  /** Starts a node, by default on a free port, and returns at once. Its name is its ID or URL. */
   start(env: Env, command = this.command): GroupNode {
     const plain = startNode({ HOST, PORT: env.PORT ?? String(freePort()), ...env }, command);
     const node = "TLS_CERT" in env ? { ...plain, url: plain.url.replace("http", "https") } : plain;
@@ -194,7 +194,7 @@ export class Nodes implements AsyncDisposable {
     }
   }
 
-  /** Waits until one of these nodes is the leader, and returns it. It skips those that are frozen. */
+  /** Waits until one of these nodes is the leader, and returns it. Frozen nodes are not asked. */
   leaderAmong(nodes: readonly GroupNode[]): Promise<GroupNode> {
     const statusOf = async (node: GroupNode) =>
       node.isFrozen() ? undefined : (await this.#read(node, STATUS)).body;
