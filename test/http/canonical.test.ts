@@ -111,6 +111,14 @@ describe("a linearizable read", () => {
     expectAnswer(missing, 404, { error: "not_found" });
   });
 
+  test.each(["\x7f", "\xe9"])("through a follower accepts the entity tag %j", async (tag) => {
+    await call("PUT", `${leader.url}/kv/tagged`, { value: 1 });
+    const read = await call("GET", `${follower.url}/kv/tagged?level=linearizable`, undefined, {
+      "if-none-match": `"${tag}"`,
+    });
+    expectAnswer(read, 200, { value: 1 });
+  });
+
   test("that was forwarded to a follower is not forwarded again", async () => {
     const read = await call("GET", `${follower.url}/kv/fresh?level=linearizable`, undefined, {
       "x-kvnode-forwarded": "somebody",

@@ -3,7 +3,7 @@ import { afterEach, beforeEach, expect, test } from "bun:test";
 import { writeFileSync } from "node:fs";
 import type { TLSSocket } from "node:tls";
 import { connectTo } from "#base/net/dial.ts";
-import { HttpConnection, requestTo } from "#base/net/http-connection.ts";
+import { HttpConnection } from "#base/net/http-connection.ts";
 import { Credentials } from "../support/processes/credentials.ts";
 import { logged, Nodes } from "../support/processes/nodes.ts";
 import { hasLinux } from "../support/runner/needs.ts";
@@ -27,18 +27,13 @@ async function connect(url: string) {
     ca: credentials.authority.cert,
   });
   const name = (socket as TLSSocket).getPeerCertificate().subject.CN;
-  return { name, connection: new HttpConnection(socket) };
+  return { name, connection: new HttpConnection(socket, url) };
 }
 
 test.if(hasLinux("shared ports"))("certificates are replaced without a lost request", async () => {
   const [leader, follower] = await nodes.group();
-  const headers = [`authorization: ${credentials.as("write").authorization}`];
-  const put = requestTo(follower.url, {
-    method: "PUT",
-    path: "/kv/a",
-    headers,
-    body: '{"value":1}',
-  });
+  const headers = { authorization: credentials.as("write").authorization };
+  const put = { method: "PUT", path: "/kv/a", headers, body: '{"value":1}' };
   const met: unknown[] = Array(8).fill("none");
   let stopped = false;
   const writers = Promise.all(
@@ -66,7 +61,7 @@ test.if(hasLinux("shared ports"))("certificates are replaced without a lost requ
   // The new listener needs its own routes to notice a rewritten path.
   const { connection } = await connect(follower.url);
   const path = "/kv/a/b/c/smb://d\\e";
-  const rewritten = requestTo(follower.url, { method: "DELETE", path, headers });
+  const rewritten = { method: "DELETE", path, headers };
   expect(await connection.exchange(rewritten, 10_000)).toMatchObject({ status: 400 });
   connection.close();
   expect(logged(leader, "follower.lost")).toEqual([]);

@@ -1,10 +1,14 @@
-/** A pool of keep-alive connections to other nodes' HTTP ports. */
+/**
+ * A pool of keep-alive connections to other nodes' HTTP ports. The `Agent` of `node:http` can't
+ * replace it: it would start a dial for each request that finds no idle connection, without a limit
+ * on concurrent dials or a backoff.
+ */
 
 import type { Cancel } from "../clock.ts";
 import type { TimeoutClock } from "../scheduling/long-work.ts";
 import { systemClock } from "../scheduling/system-clock.ts";
 import { DialBackoff, type DialError } from "./dial.ts";
-import { type Exchange, HttpConnection } from "./http-connection.ts";
+import { type Exchange, HttpConnection, type HttpRequest } from "./http-connection.ts";
 
 /** The most concurrent requests to one node. Further requests are queued. */
 const CONNECTIONS_MAX = 128;
@@ -21,11 +25,13 @@ type Turn = (connection: HttpConnection | "open one" | undefined) => void;
 class Peer {
   readonly idle: HttpConnection[] = [];
   readonly waiting = new Set<Turn>();
+  readonly address: string;
   readonly backoff: DialBackoff;
   /** Connections that are open or being opened. */
   open = 0;
 
   constructor(address: string) {
+    this.address = address;
     this.backoff = new DialBackoff(address);
   }
 
@@ -68,7 +74,7 @@ export class HttpPool {
   }
 
   /** Sends a request at most once. The result is also `unsent` if no connection is free in time. */
-  async exchange(address: string, request: Uint8Array, timeoutMs: number): Promise<Exchange> {
+  async exchange(address: string, request: HttpRequest, timeoutMs: number): Promise<Exchange> {
     this.#stopChecks ??= systemClock.every(IDLE_CHECK_INTERVAL_MS, () => this.#closeIdle());
     const peer = this.#peers.getOrInsertComputed(address, () => new Peer(address));
     const connection = this.#takeIdle(peer) ?? (await this.#nextFree(peer, timeoutMs));
@@ -125,7 +131,7 @@ export class HttpPool {
     }
     peer.letNextOpen();
     // An idle connection must not keep the process alive. A pending request's timer does that.
-    return new HttpConnection(socket.unref());
+    return new HttpConnection(socket.unref(), peer.address);
   }
 
   #release(peer: Peer, connection: HttpConnection): void {

@@ -1,17 +1,14 @@
 /**
- * Reads a long-lived streaming response over a dedicated connection. The runtime's client allows
- * only 256 concurrent requests per process, so streams would starve urgent requests.
+ * Reads a long-lived streaming response over a dedicated connection. `fetch` allows only
+ * 256 concurrent requests per process, so streams would starve urgent requests.
  */
 
-import type { Socket } from "node:net";
+import type { IncomingMessage } from "node:http";
+import { unlessAborted } from "../clock.ts";
 import { systemClock } from "../scheduling/system-clock.ts";
 import { startWatchdog, type Watchdog } from "../work/watchdog.ts";
 import { type Advanced, dial } from "./dial.ts";
-import { ChunkedDecoder, type HttpRequest, requestTo, writeRequest } from "./http-connection.ts";
-
-const LINE_END = "\r\n";
-const HEAD_END = "\r\n\r\n";
-const STREAMED = /^HTTP\/1\.1 200 .*\r\ntransfer-encoding: *chunked\r\n/is;
+import { type HttpRequest, isChunked, sendRequest } from "./http-connection.ts";
 
 /**
  * The connection of one streaming response. It is aborted if nothing arrives while its reader
@@ -51,39 +48,20 @@ export async function* streamFrom(
   try {
     // The signal may have aborted while connecting.
     signal.throwIfAborted();
-    writeRequest(socket, requestTo(to, request));
-    yield* bodyFrom(socket);
+    const answered = new Promise<IncomingMessage>((resolve, reject) => {
+      const sent = sendRequest(socket, to, request);
+      sent.on("response", resolve).on("upgrade", resolve).on("error", reject);
+    });
+    // If the socket had already closed, the request would never report that.
+    const response = await unlessAborted(signal, answered);
+    if (response.statusCode !== 200 || !isChunked(response)) {
+      throw new Error(`got HTTP ${response.statusCode} without chunks`);
+    }
+    yield* response;
+  } catch (cause) {
+    throw new Error(`the stream from ${to} failed`, { cause });
   } finally {
     signal.removeEventListener("abort", close);
     close();
   }
-}
-
-async function* bodyFrom(socket: Socket): AsyncGenerator<Buffer, void> {
-  const chunks = new ChunkedDecoder();
-  let head: Buffer | undefined = Buffer.alloc(0);
-  for await (const bytes of socket as AsyncIterable<Buffer>) {
-    let received = bytes;
-    if (head !== undefined) {
-      head = Buffer.concat([head, bytes]);
-      const end = head.indexOf(HEAD_END);
-      if (end < 0) {
-        continue;
-      }
-      const text = head.toString("latin1", 0, end + LINE_END.length);
-      if (!STREAMED.test(text)) {
-        throw new Error(`expected a stream, but got ${text.slice(0, text.indexOf(LINE_END))}`);
-      }
-      received = head.subarray(end + HEAD_END.length);
-      head = undefined;
-    }
-    const body = chunks.take(received);
-    if (body.length > 0) {
-      yield body;
-    }
-    if (chunks.ended) {
-      return;
-    }
-  }
-  throw new Error("the stream ended unexpectedly");
 }

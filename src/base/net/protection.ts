@@ -1,7 +1,7 @@
 /** What both ends of a link know about protected mode. */
 
+import type { IncomingHttpHeaders } from "node:http";
 import { named } from "../text/terms.ts";
-import { headerIn } from "./http-connection.ts";
 
 /** Marks a refusal for a node that dials, which reads only the head of a response. */
 export const PROTECTED_HEADER = "x-kvnode-protected";
@@ -14,8 +14,8 @@ export function remedies(): string {
 }
 
 /** Explains the response of a node in protected mode. Undefined for any other response. */
-export function whyDenied(head: string): string | undefined {
-  const mode = headerIn(head, PROTECTED_HEADER);
+export function whyDenied(headers: IncomingHttpHeaders): string | undefined {
+  const mode = headers[PROTECTED_HEADER];
   if (mode === undefined) return undefined;
   const remedy = mode === "redis" ? "set KVNODE_PEER_SECRET, or protected-mode no" : remedies();
   return `it serves only its own machine (protected mode): on that node, ${remedy}`;

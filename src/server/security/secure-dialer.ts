@@ -15,7 +15,7 @@ import {
   overTls,
   whyClosed,
 } from "#base/net/dial.ts";
-import { HttpConnection, headerIn, requestTo, signRequests } from "#base/net/http-connection.ts";
+import { HttpConnection, signRequests } from "#base/net/http-connection.ts";
 import { whyDenied } from "#base/net/protection.ts";
 import { TRUST_INTERMEDIATES, tlsFailureOf, whyUntrusted } from "#base/net/tls-failure.ts";
 import { named } from "#base/text/terms.ts";
@@ -131,16 +131,16 @@ async function shakeHands(
   secrets: readonly string[],
   advanced: Advanced | undefined,
 ): Promise<void> {
-  const connection = new HttpConnection(socket);
+  const connection = new HttpConnection(socket, target);
   const { host } = new URL(target);
   async function send(message: string) {
-    const call = { method: "GET", path: PEER_PATH, headers: [`${HANDSHAKE_HEADER}: ${message}`] };
-    const exchange = await connection.exchange(requestTo(target, call), STEP_MS_MAX);
+    const call = { method: "GET", path: PEER_PATH, headers: { [HANDSHAKE_HEADER]: message } };
+    const exchange = await connection.exchange(call, STEP_MS_MAX);
     if (exchange.kind !== "answer") throw await whyClosed(target, socket);
     advanced?.();
-    const denial = whyDenied(exchange.head);
+    const denial = whyDenied(exchange.headers);
     if (denial !== undefined) throw new DialError(`${host} refuses this node, because ${denial}`);
-    return { message: headerIn(exchange.head, HANDSHAKE_HEADER), body: exchange.body };
+    return { message: exchange.headers[HANDSHAKE_HEADER]?.toString(), body: exchange.body };
   }
 
   const { message: challenge } = await send("hello");
@@ -168,7 +168,7 @@ async function shakeHands(
   }
   const key = derive(secret, "requests", transcript);
   let number = 0;
-  signRequests(socket, () => `${PROOF_HEADER}: ${++number} ${mac(key, String(number))}`);
+  signRequests(socket, () => ({ [PROOF_HEADER]: `${++number} ${mac(key, String(number))}` }));
   connection.release();
 }
 

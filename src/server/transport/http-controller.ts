@@ -3,7 +3,6 @@
 import { tryParse } from "#base/encoding/json-text.ts";
 import { errorIn, type KvError, refusal } from "#base/errors.ts";
 import { DialError, whyClosed } from "#base/net/dial.ts";
-import { requestTo } from "#base/net/http-connection.ts";
 import { HttpPool } from "#base/net/http-pool.ts";
 import { systemClock } from "#base/scheduling/system-clock.ts";
 import type {
@@ -50,8 +49,7 @@ export function createHttpController(address: string, timeoutMs: number): Listed
 
   async function post(path: string, body: string) {
     const beganAtMs = performance.now();
-    const request = requestTo(address, { method: "POST", path, headers: [], body });
-    const exchange = await pool.exchange(address, request, timeoutMs);
+    const exchange = await pool.exchange(address, { method: "POST", path, body }, timeoutMs);
     if (exchange.kind === "answer") return exchange;
     const isLost = exchange.kind === "lost";
     // Timers have a resolution of one millisecond.

@@ -1,7 +1,7 @@
 /** Sends HTTP requests to other nodes, with a header that marks them as forwarded. */
 
 import { errorIn } from "#base/errors.ts";
-import { type HttpRequest, requestTo } from "#base/net/http-connection.ts";
+import type { HttpHeaders, HttpRequest } from "#base/net/http-connection.ts";
 import { HttpPool } from "#base/net/http-pool.ts";
 import { forwardedBy, type Sent } from "#core/contracts/interfaces/forward-port.ts";
 
@@ -19,8 +19,8 @@ export class HttpSender {
     this.#storeId = storeId;
   }
 
-  /** The header lines that mark a request as forwarded. */
-  get marks(): string[] {
+  /** The headers that mark a request as forwarded. */
+  get marks(): HttpHeaders {
     return forwardedBy(this.#nodeId, this.#storeId?.());
   }
 
@@ -30,8 +30,8 @@ export class HttpSender {
     request: Omit<HttpRequest, "headers">,
     read: (body: string) => T,
   ): Promise<Sent<T>> {
-    const written = requestTo(to, { ...request, headers: this.marks });
-    const exchange = await this.#pool.exchange(to, written, this.timeoutMs);
+    const forwarded = { ...request, headers: this.marks };
+    const exchange = await this.#pool.exchange(to, forwarded, this.timeoutMs);
     if (exchange.kind !== "answer") {
       return exchange;
     }

@@ -9,7 +9,7 @@ import { unlessAborted } from "#base/clock.ts";
 import { tryParse } from "#base/encoding/json-text.ts";
 import { isSamePlace, withoutHttps } from "#base/endpoints/loopback.ts";
 import { DialError, dialAt, type Origin } from "#base/net/dial.ts";
-import { HttpConnection, requestTo } from "#base/net/http-connection.ts";
+import { HttpConnection } from "#base/net/http-connection.ts";
 import { systemClock } from "#base/scheduling/system-clock.ts";
 import { HANDSHAKE_STEP_MS, startWatchdog } from "#base/work/watchdog.ts";
 import { IDENTIFY_HEADER, PEER_PATH } from "#core/contracts/interfaces/forward-port.ts";
@@ -96,9 +96,8 @@ export class PeerIdentity {
 }
 
 async function identityOf(address: string, socket: Socket): Promise<Identity> {
-  const connection = new HttpConnection(socket);
-  const headers = [`${IDENTIFY_HEADER}: 1`];
-  const request = requestTo(address, { method: "GET", path: PEER_PATH, headers });
+  const connection = new HttpConnection(socket, address);
+  const request = { method: "GET", path: PEER_PATH, headers: { [IDENTIFY_HEADER]: "1" } };
   const exchange = await connection.exchange(request, ANSWER_MS_MAX);
   if (exchange.kind !== "answer") throw new Error(`${address} did not say who it is`);
   const answer: Partial<Identity> = (exchange.status === 200 && tryParse(exchange.body)) || {};

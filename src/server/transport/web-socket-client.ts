@@ -4,9 +4,10 @@
  */
 
 import { hash, randomBytes } from "node:crypto";
+import type { IncomingMessage } from "node:http";
 import type { Socket as TcpSocket } from "node:net";
 import { readDirectly } from "#base/net/direct-socket.ts";
-import { headerIn, requestTo, writeRequest } from "#base/net/http-connection.ts";
+import { sendRequest } from "#base/net/http-connection.ts";
 import { whyDenied } from "#base/net/protection.ts";
 import { systemClock } from "#base/scheduling/system-clock.ts";
 import { named } from "#base/text/terms.ts";
@@ -17,7 +18,6 @@ import { FRAME_BYTES_MAX, type Socket } from "./socket.ts";
 import { FINAL, FRAGMENT_BYTES, framed, keepFrames, MASKED, OPCODE } from "./web-socket-frames.ts";
 
 const ACCEPT_SUFFIX = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11";
-const HEAD_BYTES_MAX = 16 * 1024;
 const COPIED_BYTES_MAX = 128;
 /**
  * While a large message arrives, the client sends a pong this often, because the server can't see
@@ -67,19 +67,21 @@ export class WebSocketClient implements Socket {
     this.#socket = socket;
     this.#events = events;
     this.#window = new SendWindow(socket, systemClock);
-    readDirectly(socket, (bytes) => this.#take(bytes));
     socket.on("end", () => socket.destroy());
     socket.on("close", () => {
       const wasAnswered = this.readyState !== WebSocket.CONNECTING;
       this.#end(wasAnswered ? "the connection was closed" : undefined);
     });
-    const headers = [
-      "Connection: Upgrade",
-      "Upgrade: websocket",
-      "Sec-WebSocket-Version: 13",
-      `Sec-WebSocket-Key: ${this.#key}`,
-    ];
-    writeRequest(socket, requestTo(address, { method: "GET", path: PEER_PATH, headers }));
+    const headers = {
+      connection: "Upgrade",
+      upgrade: "websocket",
+      "sec-websocket-version": "13",
+      "sec-websocket-key": this.#key,
+    };
+    sendRequest(socket, address, { method: "GET", path: PEER_PATH, headers })
+      .on("upgrade", (response, _, firstBytes) => this.#open(response, firstBytes))
+      .on("response", (response) => this.#refuse(response))
+      .on("error", () => socket.destroy());
   }
 
   send(bytes: Uint8Array): void {
@@ -140,7 +142,7 @@ export class WebSocketClient implements Socket {
       bytes = Buffer.concat(this.#pieces.splice(0));
     }
     this.#wantedBytes = 0;
-    let at = this.readyState === WebSocket.CONNECTING ? this.#readHead(bytes) : 0;
+    let at = 0;
     while (at < bytes.length && this.readyState === WebSocket.OPEN) {
       const end = this.#readFrame(bytes, at);
       if (end === at) break;
@@ -155,26 +157,33 @@ export class WebSocketClient implements Socket {
     }
   }
 
-  /** Returns the offset of the first frame, or 0 if the response head is incomplete. */
-  #readHead(bytes: Buffer): number {
-    const end = bytes.indexOf("\r\n\r\n");
-    if (end < 0 && bytes.length <= HEAD_BYTES_MAX) return 0;
-    const head = bytes.toString("latin1", 0, end + 2);
+  /** `firstBytes` arrived together with the response, and belong to the first frames. */
+  #open(response: IncomingMessage, firstBytes: Buffer): void {
+    if (this.readyState !== WebSocket.CONNECTING) return;
     const accept = hash("sha1", this.#key + ACCEPT_SUFFIX, "base64");
-    if (head.startsWith("HTTP/1.1 101") && headerIn(head, "sec-websocket-accept") === accept) {
-      this.readyState = WebSocket.OPEN;
-      this.#events.opened();
-    } else if (head.startsWith("HTTP/1.1 503")) {
-      this.#end("it is not available yet, and may be loading its data directory", "loading");
-    } else {
-      const reason = head.startsWith("HTTP/1.1 401")
-        ? `it requires a peer secret; give all nodes the same ${named("PEER_SECRET")}`
-        : (whyDenied(head) ?? "the server at this address is not a kvnode node; check the address");
-      // A proxy responds with 502 or 504 for a node that is merely down.
-      if (!head.startsWith("HTTP/1.1 5")) this.#events.refused?.(reason);
-      this.#end(reason);
+    if (response.headers["sec-websocket-accept"] !== accept) {
+      this.#refuse(response);
+      return;
     }
-    return end + 4;
+    this.readyState = WebSocket.OPEN;
+    readDirectly(this.#socket, (bytes) => this.#take(bytes));
+    this.#events.opened();
+    this.#take(firstBytes);
+  }
+
+  #refuse({ statusCode = 0, headers }: IncomingMessage): void {
+    if (statusCode === 503) {
+      this.#end("it is not available yet, and may be loading its data directory", "loading");
+      return;
+    }
+    const reason =
+      statusCode === 401
+        ? `it requires a peer secret; give all nodes the same ${named("PEER_SECRET")}`
+        : (whyDenied(headers) ??
+          "the server at this address is not a kvnode node; check the address");
+    // A proxy responds with 502 or 504 for a node that is merely down.
+    if (statusCode < 500) this.#events.refused?.(reason);
+    this.#end(reason);
   }
 
   /** Returns the offset of the next frame, or `at` if this one is incomplete. */

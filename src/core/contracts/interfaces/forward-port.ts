@@ -48,13 +48,10 @@ export const FORWARDED_HEADER = "x-kvnode-forwarded";
  */
 export const CLUSTER_HEADER = "x-kvnode-cluster-id";
 
-/**
- * Returns the FORWARDED_HEADER line for this node, and the CLUSTER_HEADER line if it has a
- * `storeId`.
- */
-export function forwardedBy(nodeId: string, storeId?: string): string[] {
-  const sender = `${FORWARDED_HEADER}: ${encodeURIComponent(nodeId)}`;
-  return storeId === undefined ? [sender] : [sender, `${CLUSTER_HEADER}: ${storeId}`];
+/** Returns the FORWARDED_HEADER for this node, and the CLUSTER_HEADER if it has a `storeId`. */
+export function forwardedBy(nodeId: string, storeId?: string): Record<string, string> {
+  const sender = { [FORWARDED_HEADER]: encodeURIComponent(nodeId) };
+  return storeId === undefined ? sender : { ...sender, [CLUSTER_HEADER]: storeId };
 }
 
 /** The result of forwarding a request. */

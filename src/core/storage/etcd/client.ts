@@ -11,7 +11,7 @@ import { timeoutSignal } from "#base/clock.ts";
 import { tryParse } from "#base/encoding/json-text.ts";
 import { hostnameOf } from "#base/endpoints/loopback.ts";
 import { connectTo, noteReached } from "#base/net/dial.ts";
-import { HttpConnection, requestTo } from "#base/net/http-connection.ts";
+import { HttpConnection } from "#base/net/http-connection.ts";
 import { TRUST_INTERMEDIATES, tlsFailureOf, whyUntrusted } from "#base/net/tls-failure.ts";
 import { systemClock } from "#base/scheduling/system-clock.ts";
 import { StorageError } from "../../contracts/interfaces/storage.ts";
@@ -117,9 +117,8 @@ export class EtcdClient {
 
   async #send<T>(endpoint: string, { path, body, token }: Call): Promise<T> {
     const connection = await this.#connect(endpoint);
-    const text = JSON.stringify(body);
-    const headers = token ? [`Authorization: ${token}`] : [];
-    const request = requestTo(endpoint, { method: "POST", path, headers, body: text });
+    const headers = token ? { authorization: token } : {};
+    const request = { method: "POST", path, headers, body: JSON.stringify(body) };
     const startedMs = performance.now();
     const exchange = await connection.exchange(request, TIMEOUT_MS);
     this.#idle.get(endpoint)?.close();
@@ -144,7 +143,7 @@ export class EtcdClient {
       const signal = timeoutSignal(systemClock, TIMEOUT_MS);
       const socket = await connectTo(address, signal, this.#tls(endpoint));
       noteReached(address, socket);
-      return new HttpConnection(socket.unref());
+      return new HttpConnection(socket.unref(), endpoint);
     } catch (error) {
       throw failure(endpoint, whyNotConnected(endpoint, error));
     }

@@ -4,7 +4,6 @@
  */
 
 import { KvError, refusal } from "#base/errors.ts";
-import { requestTo } from "#base/net/http-connection.ts";
 import { HttpPool } from "#base/net/http-pool.ts";
 import { systemClock } from "#base/scheduling/system-clock.ts";
 import type { ControllerName } from "#core/contracts/api/status.ts";
@@ -21,12 +20,12 @@ export function createAtLeader(service: ControllerService, timeoutMs: number): A
     if (leads || leader === null) return service.whenStored(here);
     if (request.headers.has(FORWARDED_HEADER)) throw notLeading(service.nodeId, leader);
     const { pathname, search } = new URL(request.url);
-    const forwarded = requestTo(leader.address, {
+    const forwarded = {
       method: body === undefined ? "GET" : "POST",
       path: pathname + search,
-      headers: [`${FORWARDED_HEADER}: ${service.nodeId}`],
+      headers: { [FORWARDED_HEADER]: service.nodeId },
       ...(body !== undefined && { body }),
-    });
+    };
     const exchange = await pool.exchange(leader.address, forwarded, timeoutMs);
     if (exchange.kind === "answer") return jsonText(exchange.body, exchange.status);
     const why = pool.refusalOf(leader.address)?.message;

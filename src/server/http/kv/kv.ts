@@ -216,7 +216,7 @@ function createReadAnswers(parts: HttpParts) {
     if (!(error instanceof KvError) || error.code !== "not_leader") throw error;
     const timing = parts.slow.timingOf(request);
     timing.start("leader", performance.now());
-    return readAtLeader(request, key).finally(() => timing.stop(performance.now()));
+    return readAtLeader(request, key, error).finally(() => timing.stop(performance.now()));
   }
 
   function answerFound(

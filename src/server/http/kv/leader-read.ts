@@ -1,9 +1,9 @@
 /** Forwards a linearizable read from a follower to its leader. */
 
+import type { IncomingHttpHeaders } from "node:http";
 import { memberTexts } from "#base/encoding/json-text.ts";
 import { KvError, refusal } from "#base/errors.ts";
 import { inDatabase } from "#base/keyspace/databases.ts";
-import { requestTo } from "#base/net/http-connection.ts";
 import { HttpPool } from "#base/net/http-pool.ts";
 import { FORWARDED_HEADER, forwardedBy } from "#core/contracts/interfaces/forward-port.ts";
 import { valueIn } from "#core/entries/formats/value.ts";
@@ -17,7 +17,7 @@ import { isRaw, notRaw, rawAnswer } from "./raw.ts";
 /** Wait longer than the leader's own timeout, because its error is more informative than ours. */
 const MARGIN_MS = 500;
 
-const PASSED_HEADERS = new Set(["content-type", "etag", "cache-control"]);
+const PASSED_HEADERS = ["content-type", "etag", "cache-control"];
 
 const CONDITIONS = ["if-match", "if-none-match"];
 
@@ -28,8 +28,10 @@ const CONDITIONS = ["if-match", "if-none-match"];
  */
 export function createLeaderRead({ service, forwardTimeoutMs }: HttpParts) {
   const pool = new HttpPool();
-  return async (request: Request, key: string): Promise<Response> => {
-    const { leader } = service.status();
+  return async (request: Request, key: string, notLeader: KvError): Promise<Response> => {
+    // The refusal usually names the leader, which saves building the whole status for each read.
+    const named = notLeader.details.leader;
+    const leader = typeof named === "string" ? named : service.status().leader;
     if (leader === null || request.headers.has(FORWARDED_HEADER)) {
       throw refusal(
         "recovering",
@@ -37,17 +39,13 @@ export function createLeaderRead({ service, forwardTimeoutMs }: HttpParts) {
       );
     }
     const path = inDatabase(pathOfKey("/kv/", key), databaseIn(request.url));
-    const conditions = CONDITIONS.filter((name) => request.headers.has(name));
     const page = queryOf(request.url, PAGE_PARAMETERS);
     const query = new URLSearchParams([["level", "linearizable"], ...page]);
-    const asked = requestTo(leader, {
+    const asked = {
       method: "GET",
       path: `${path}${path.includes("?") ? "&" : "?"}${query}`,
-      headers: [
-        ...forwardedBy(service.nodeId, service.storeId),
-        ...conditions.map((name) => `${name}: ${request.headers.get(name)}`),
-      ],
-    });
+      headers: { ...forwardedBy(service.nodeId, service.storeId), ...conditionsOf(request) },
+    };
     const exchange = await pool.exchange(leader, asked, forwardTimeoutMs + MARGIN_MS);
     if (exchange.kind !== "answer") {
       throw new KvError({
@@ -56,9 +54,9 @@ export function createLeaderRead({ service, forwardTimeoutMs }: HttpParts) {
         details: { leader },
       });
     }
-    const { status, head, body } = exchange;
+    const { status, headers, body } = exchange;
     if (status === 200 && isRaw(request.url)) return rawAnswerOf(key, body);
-    const init = { status, headers: passedHeaders(head) };
+    const init = { status, headers: passedHeaders(headers) };
     return holding(body.length, new Response(status === 304 ? null : body, init));
   };
 }
@@ -75,10 +73,21 @@ function rawAnswerOf(key: string, body: string): Response {
   return rawAnswer(stored, fields.get("version") ?? "");
 }
 
-function passedHeaders(head: string): Headers {
+function conditionsOf({ headers }: Request): Record<string, string> {
+  const conditions: Record<string, string> = {};
+  for (const name of CONDITIONS) {
+    const value = headers.get(name);
+    // The server accepts a DEL character, but the client can't send one. It matches no version.
+    if (value !== null) conditions[name] = value.replaceAll("\x7f", "?");
+  }
+  return conditions;
+}
+
+function passedHeaders(received: IncomingHttpHeaders): Headers {
   const headers = new Headers();
-  for (const [, name = "", value = ""] of head.matchAll(/^([\w-]+): *(.*)\r$/gm)) {
-    if (PASSED_HEADERS.has(name.toLowerCase())) headers.set(name, value);
+  for (const name of PASSED_HEADERS) {
+    const value = received[name];
+    if (typeof value === "string") headers.set(name, value);
   }
   return headers;
 }

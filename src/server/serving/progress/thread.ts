@@ -2,7 +2,7 @@
 
 import { silentLogger } from "#base/logging/log.ts";
 import { dialDirectly, useDialer, useResolver } from "#base/net/dial.ts";
-import { HttpConnection, requestTo } from "#base/net/http-connection.ts";
+import { HttpConnection } from "#base/net/http-connection.ts";
 import { REPORT_EVERY_MS } from "#base/scheduling/long-work.ts";
 import { PEER_PATH, PROGRESS_HEADER } from "#core/contracts/interfaces/forward-port.ts";
 import { type DialCredentials, SecureDialer } from "../../security/secure-dialer.ts";
@@ -75,8 +75,8 @@ async function report({ address, knownAs }: Recipient): Promise<void> {
   if (unanswered.has(address)) return;
   unanswered.add(address);
   try {
-    const request = { method: "GET", path: PEER_PATH, headers: [`${PROGRESS_HEADER}: ${knownAs}`] };
-    await (await connectionTo(address)).exchange(requestTo(address, request), ANSWER_MS_MAX);
+    const request = { method: "GET", path: PEER_PATH, headers: { [PROGRESS_HEADER]: knownAs } };
+    await (await connectionTo(address)).exchange(request, ANSWER_MS_MAX);
   } catch {
     // Ignore the error. The main thread already logs why a node is unreachable.
   } finally {
@@ -89,7 +89,7 @@ async function connectionTo(address: string): Promise<HttpConnection> {
   if (known?.usable && performance.now() - known.idleSinceMs < IDLE_MS_MAX) return known;
   known?.close();
   const socket = await dialDirectly(address, AbortSignal.timeout(ANSWER_MS_MAX));
-  const connection = new HttpConnection(socket);
+  const connection = new HttpConnection(socket, address);
   connections.set(address, connection);
   return connection;
 }

@@ -3,7 +3,6 @@
 import type { Socket } from "bun";
 import { delay } from "#base/clock.ts";
 import { KvError } from "#base/errors.ts";
-import { requestTo } from "#base/net/http-connection.ts";
 import { systemClock } from "#base/scheduling/system-clock.ts";
 import type { Writes } from "#core/contracts/interfaces/service.ts";
 import { transactionOf } from "#core/contracts/requests/transaction.ts";
@@ -13,12 +12,14 @@ const KEYS = 6_000;
 const READ_EVERY = 5;
 
 /** Encodes a write, or a read if there is no value. */
-type Calls = (key: string, value: string | undefined) => string | Uint8Array;
+type Calls = (key: string, value: string | undefined) => string;
 
 export const HTTP_CALLS: Calls = (key, value) => {
-  const call =
-    value === undefined ? { method: "GET" } : { method: "PUT", body: `{"value":"${value}"}` };
-  return requestTo("http://127.0.0.1", { ...call, path: `/kv/${key}`, headers: [] });
+  const target = `/kv/${key} HTTP/1.1\r\nhost: 127.0.0.1\r\n`;
+  if (value === undefined) return `GET ${target}\r\n`;
+  const body = `{"value":"${value}"}`;
+  const headers = `content-type: application/json\r\ncontent-length: ${body.length}\r\n`;
+  return `PUT ${target}${headers}\r\n${body}`;
 };
 
 /**
@@ -39,7 +40,7 @@ export async function load(
   clients: number,
   signal: AbortSignal,
 ): Promise<void> {
-  const made: ReturnType<Calls>[] = [];
+  const made: string[] = [];
   function next(socket: Socket): void {
     const number = Math.floor(Math.random() * KEYS);
     const reads = number % READ_EVERY === 1;

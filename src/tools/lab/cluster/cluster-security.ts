@@ -6,7 +6,7 @@
 import { withoutHttps } from "#base/endpoints/loopback.ts";
 import { silentLogger as logger } from "#base/logging/log.ts";
 import { connectTo, DialError, type Dialer } from "#base/net/dial.ts";
-import { HttpConnection, requestTo } from "#base/net/http-connection.ts";
+import { HttpConnection } from "#base/net/http-connection.ts";
 import { UsageError } from "#base/process/exit-code.ts";
 import type { SecuritySettings } from "#server/config/settings.ts";
 import { CertificateError, Certificates } from "#server/security/certificates.ts";
@@ -58,11 +58,11 @@ async function send(dialer: Dialer, url: string, options: FetchOptions): Promise
     .catch((error: unknown) => {
       throw error instanceof DialError ? new UntrustedError(error.message) : error;
     });
-  const connection = new HttpConnection(socket);
+  const connection = new HttpConnection(socket, origin);
   const close = () => connection.close();
   signal.addEventListener("abort", close);
-  const head = { method, path: pathname + search, headers: [] };
-  const request = requestTo(origin, typeof body === "string" ? { ...head, body } : head);
+  const head = { method, path: pathname + search };
+  const request = typeof body === "string" ? { ...head, body } : head;
   const exchange = await connection.exchange(request, ANSWER_MS_MAX);
   signal.removeEventListener("abort", close);
   close();

@@ -7,7 +7,7 @@ import { openBlackHole } from "../../../support/faults/black-hole.ts";
 import { hasLinux } from "../../../support/runner/needs.ts";
 import { waitUntil } from "../../../support/runner/wait-until.ts";
 
-const REQUEST = new TextEncoder().encode("GET / HTTP/1.1\r\nhost: x\r\n\r\n");
+const REQUEST = { method: "GET", path: "/" };
 const OK = "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok";
 
 const pools: HttpPool[] = [];

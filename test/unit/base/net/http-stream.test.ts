@@ -5,7 +5,7 @@ import { streamFrom } from "#base/net/http-stream.ts";
 import { waitUntil } from "../../../support/runner/wait-until.ts";
 import { listenLocally } from "../../../support/stand-ins/local-server.ts";
 
-const GET = { method: "GET", path: "/", headers: [] };
+const GET = { method: "GET", path: "/" };
 const HEAD = "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n";
 
 /** Starts a server that writes these pieces in order, wherever they split the response. */
@@ -45,6 +45,17 @@ describe("a streamed response", () => {
   ])("that %s is an error", async (_how, pieces) => {
     const url = await answering(pieces);
     await expect(textFrom(url)).rejects.toThrow(/stream/);
+  });
+
+  test("reaches a slow reader whole, although the server has closed long before", async () => {
+    const chunks = `400\r\n${"x".repeat(1_024)}\r\n`.repeat(300);
+    const url = await answering([HEAD, chunks, chunks, "0\r\n\r\n"]);
+    let bytes = 0;
+    for await (const { length } of streamFrom(url, GET, new AbortController().signal)) {
+      bytes += length;
+      await Bun.sleep(5);
+    }
+    expect(bytes).toBe(600 * 1_024);
   });
 
   test("waits for a slow reader, and is closed when the reader stops", async () => {
