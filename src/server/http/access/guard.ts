@@ -80,7 +80,7 @@ export function guard(options: GuardOptions, handle: Fetch): Fetch {
     if (error.code === "unauthenticated" && hasTried)
       await authFailures.refuse(from, error.message);
     const answer = errorAnswer(error);
-    const opensConsole = pathOf(request.url) === "/" && asksForHtml(request);
+    const opensConsole = pathOf(request.url) === "/" && (await asksForHtml(request));
     if (error.code !== "unauthenticated" || !opensConsole) return answer;
     answer.headers.set("content-type", "text/plain; charset=utf-8");
     return new Response(SIGN_IN, answer);

@@ -42,7 +42,7 @@ export async function playgroundPage(request: Request): Promise<Response> {
     throw error;
   });
   const { bodies, policy, hash } = await loaded;
-  const encoding = acceptsGzip(request) ? "gzip" : "identity";
+  const encoding = (await acceptsGzip(request)) ? "gzip" : "identity";
   const etag = `"${hash}-${encoding}"`;
   const own = { "content-security-policy": policy, vary: "accept-encoding", etag };
   const headers = new Headers({ ...PAGE_HEADERS, ...own });

@@ -10,8 +10,8 @@ import { rawRoute } from "../route.ts";
 import { consolePage } from "./ui.ts";
 
 export function root(lines: () => readonly string[]) {
-  return rawRoute("GET /", DOC, (request) => {
-    if (asksForHtml(request)) return consolePage();
+  return rawRoute("GET /", DOC, async (request) => {
+    if (await asksForHtml(request)) return consolePage();
     const body = tokenOf(request)?.prefix ? WITHOUT_STATS : lines().join("\n");
     return new Response(`${body}\n`, { headers: TEXT_HEADERS });
   });
