@@ -19,7 +19,7 @@ import { createMemoryStorage } from "#core/storage/memory.ts";
 import { PLAIN_SETTINGS } from "#playground/simulation/plain-settings.ts";
 import { createApp } from "#server/http/app.ts";
 import { decodeFrame, FrameEncoder } from "#server/transport/frames.ts";
-import { createMemoryNetwork } from "../../test/support/in-process/memory-network.ts";
+import { MemoryNetwork } from "../../test/support/in-process/memory-network.ts";
 import { benchCommits } from "./commits.ts";
 import { measureDelayLine } from "./delay-line.ts";
 import { benchStore } from "./store.ts";
@@ -159,7 +159,7 @@ function startLoneNode(): {
     },
     clock: systemClock,
     random: systemRandom,
-    network: createMemoryNetwork(systemClock),
+    network: new MemoryNetwork(systemClock),
     storage: createMemoryStorage(),
     logger: silentLogger,
   });

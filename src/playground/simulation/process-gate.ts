@@ -4,7 +4,7 @@
  * paused or waiting for its disk, and is dropped once it is dead.
  */
 import { drainMicrotasks } from "bun:jsc";
-import type { VirtualClock } from "./virtual-clock.ts";
+import type { Clock } from "#base/clock.ts";
 
 /** Thrown to unwind a node's code when its process dies. It does not indicate a bug. */
 export class ProcessKilled extends Error {
@@ -22,7 +22,7 @@ export interface GateEvents {
 }
 
 export class ProcessGate {
-  readonly #clock: VirtualClock;
+  readonly #clock: Clock;
   readonly #events: GateEvents;
   #held: (() => void)[] = [];
   #stops = 0;
@@ -32,7 +32,7 @@ export class ProcessGate {
   #draining = false;
   #busyUntilMs = 0;
 
-  constructor(clock: VirtualClock, events: GateEvents) {
+  constructor(clock: Clock, events: GateEvents) {
     this.#clock = clock;
     this.#events = events;
   }

@@ -7,18 +7,12 @@ import type { Random } from "#base/random.ts";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 import { VirtualClock } from "#playground/simulation/virtual-clock.ts";
 import { MBIT } from "../faults/slow-line.ts";
-import { StallableNetwork } from "../faults/stallable-network.ts";
 import { VirtualLine } from "../faults/virtual-line.ts";
-import { createMemoryNetwork } from "./memory-network.ts";
+import { MemoryNetwork } from "./memory-network.ts";
 
 export class VirtualWorld {
   readonly clock = new VirtualClock();
-  /** By address, the line that new links to it must cross. */
-  readonly virtualLines = new Map<string, VirtualLine>();
-  readonly network = new StallableNetwork(
-    createMemoryNetwork(this.clock, this.virtualLines),
-    this.clock,
-  );
+  readonly network = new MemoryNetwork(this.clock);
   readonly #random: Random;
   readonly #timeoutMs: number;
 
@@ -37,7 +31,7 @@ export class VirtualWorld {
   moveAway(address: string, roundTripMs = 600): void {
     const line = new VirtualLine(this.clock, 100 * MBIT, roundTripMs);
     line.handshakeSteps = 5;
-    this.virtualLines.set(address, line);
+    this.network.lines.set(address, line);
   }
 
   /** Advances the clock until the condition is true. Fails after `timeoutMs` of virtual time. */

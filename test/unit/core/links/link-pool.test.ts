@@ -13,9 +13,8 @@ import { LinkRefusals } from "#core/links/refusals.ts";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 import { VirtualClock } from "#playground/simulation/virtual-clock.ts";
 import { helloOf } from "../../../support/data/hello.ts";
-import { StallableNetwork } from "../../../support/faults/stallable-network.ts";
 import { MemoryCluster, startMemoryCluster } from "../../../support/in-process/memory-cluster.ts";
-import { createMemoryNetwork } from "../../../support/in-process/memory-network.ts";
+import { MemoryNetwork } from "../../../support/in-process/memory-network.ts";
 
 const HEARTBEAT_EVERY_MS = 500;
 const HELLO = helloOf("w1", { instance: "one" });
@@ -29,7 +28,7 @@ class OtherNode {
   /** How many of the received bytes it pretends were lost. */
   lostBytes = 0;
 
-  constructor(network: StallableNetwork, name: string, instance = name) {
+  constructor(network: MemoryNetwork, name: string, instance = name) {
     this.address = `http://${name}`;
     const hello = { ...HELLO, node: name, instance, address: this.address };
     network.listen(this.address, (link) => this.#accept(link, hello));
@@ -89,12 +88,12 @@ const fenced = (group: number) => ({ type: "fenced", group, epoch: 1, promised: 
 const fetch = (group: number) => ({ type: "fetch", group, epoch: 1, above: 0 }) as const;
 
 let clock: VirtualClock;
-let network: StallableNetwork;
+let network: MemoryNetwork;
 let pool: LinkPool;
 let other: OtherNode;
 let complaints: unknown[];
 
-function poolOn(network: StallableNetwork, clock: VirtualClock): LinkPool {
+function poolOn(network: MemoryNetwork, clock: VirtualClock): LinkPool {
   const logger: Logger = { ...silentLogger, error: (...line) => complaints.push(line) };
   const level = new FeatureLevel({ stored: 0, max: HELLO.featureLevelMax, store() {} });
   const builds = new Builds({ level, refusals: new LinkRefusals(clock), logger });
@@ -104,7 +103,7 @@ function poolOn(network: StallableNetwork, clock: VirtualClock): LinkPool {
 
 beforeEach(() => {
   clock = new VirtualClock();
-  network = new StallableNetwork(createMemoryNetwork(clock), clock);
+  network = new MemoryNetwork(clock);
   complaints = [];
   pool = poolOn(network, clock);
   clock.every(HEARTBEAT_EVERY_MS, () => pool.tick());

@@ -33,7 +33,7 @@ class SlowGroup extends MemoryCluster {
   /** Closes the links to the member. The new ones cross the returned line. */
   slowDown({ settings: { address } }: Member, mbits = 1, roundTripMs = 40): VirtualLine {
     const line = new VirtualLine(this.clock, mbits * MBIT, roundTripMs);
-    this.virtualLines.set(address, line);
+    this.network.lines.set(address, line);
     this.network.cut(address);
     return line;
   }

@@ -17,7 +17,7 @@ const LONG_MS = 300_000;
 
 function slowDown(cluster: MemoryPartitioned, { address }: WorkerPlace, mbits = 1): VirtualLine {
   const line = new VirtualLine(cluster.clock, mbits * MBIT);
-  cluster.virtualLines.set(address, line);
+  cluster.network.lines.set(address, line);
   cluster.network.cut(address);
   return line;
 }
@@ -140,7 +140,7 @@ test("a primary does not repeat a `lead` whose answer takes longer than a tick",
   await cluster.clock.advance(3_000);
   types.length = 0;
   const { address } = cluster.otherThan(cluster.primaryOf("key"));
-  cluster.virtualLines.set(address, new VirtualLine(cluster.clock, MBIT, 700));
+  cluster.network.lines.set(address, new VirtualLine(cluster.clock, MBIT, 700));
   cluster.network.cut(address);
   await cluster.untilHolds(() => types.includes("acknowledge"));
   expect(types.filter((type) => type === "lead")).toEqual(["lead"]);
