@@ -1,14 +1,13 @@
 /** Reports that are no longer true change nothing: late heartbeats, and withdrawn warnings. */
 import { describe, expect, test } from "bun:test";
 import type { Heartbeat } from "#core/contracts/protocol/heartbeat.ts";
-import { Disk } from "#playground/simulation/disk.ts";
 import {
   MemoryPartitioned,
   type WorkerPlace,
 } from "../../../support/in-process/memory-partitioned.ts";
+import { VirtualDisks } from "../../../support/in-process/virtual-disks.ts";
 
 const SETTLED_MS = 20_000;
-const PROCESS = { alive: true, spend() {}, kill() {} };
 
 function restartController(cluster: MemoryPartitioned): void {
   cluster.stopController();
@@ -37,8 +36,7 @@ describe("late heartbeats replace no primary", () => {
     { from: "the same process", restartsWorker: false, restartsController: true },
     { from: "an earlier process", restartsWorker: true, restartsController: true },
   ])("(%j)", async ({ restartsWorker, restartsController }) => {
-    const disks = new Map<string, Disk>();
-    const createStorage = (id: string) => disks.getOrInsert(id, new Disk()).open(PROCESS);
+    const { createStorage } = new VirtualDisks();
     const cluster = new RecordingCluster({ workers: 3, partitions: 1, createStorage });
     await cluster.start();
     const primary = cluster.primaryOf("key");

@@ -2,28 +2,21 @@
 import { MembershipCheck } from "#core/replication/node/membership-check.ts";
 import type { NodeSettings } from "#core/replication/options.ts";
 import { AutoJoin } from "#core/routing/group/auto-join.ts";
-import { InspectedDisk } from "../../../simulation/world/inspected-disk.ts";
+import type { InspectedDisk } from "../../../simulation/world/inspected-disk.ts";
 import { Member } from "../../../support/in-process/memory-cluster.ts";
+import { VirtualDisks } from "../../../support/in-process/virtual-disks.ts";
 import { putAt } from "../../../support/in-process/writes.ts";
 import { recordedLog } from "../../../support/stand-ins/recorded-log.ts";
 import { Changing } from "./changing-cluster.ts";
-
-const PROCESS = { alive: true, spend() {}, kill() {} };
 
 const hasSettled = (member: Member) =>
   member.running && member.node.group.leader?.memberChanges.settled;
 
 /** The group has the key `price` with the value 1. */
 export async function startDurable(voters: number, settings: Partial<NodeSettings> = {}) {
-  const disks = new Map<string, InspectedDisk>();
-  const diskOf = (id: string) => disks.getOrInsertComputed(id, () => new InspectedDisk());
+  const disks = new VirtualDisks();
   const log = recordedLog();
-  const group = await Changing.start(voters, settings, {
-    createStorage: (id) => diskOf(id).open(PROCESS),
-    createFile: (id, name) => diskOf(id).createFile(name),
-    savedFiles: (id) => [...diskOf(id).files.keys()],
-    logger: log.logger,
-  });
+  const group = await Changing.start(voters, settings, { ...disks, logger: log.logger });
   const checks = new Map<Member, MembershipCheck>();
   function runChecks(member: Member): MembershipCheck {
     const { node } = member;
@@ -69,7 +62,7 @@ export async function startDurable(voters: number, settings: Partial<NodeSetting
       member.node.start();
       runChecks(member);
     },
-    disk: ({ settings: { nodeId } }: Member) => diskOf(nodeId),
+    disk: ({ settings: { nodeId } }: Member) => disks.of(nodeId),
     /** Gives a stopped node an empty disk. */
     erase: ({ settings: { nodeId } }: Member) => disks.delete(nodeId),
     /** Stops the node, and gives it a copy of this disk. */

@@ -1,22 +1,19 @@
 /** A first start can be interrupted anywhere, and a real loss is not mistaken for one. */
 import { describe, expect, test } from "bun:test";
 import { silentLogger } from "#base/logging/log.ts";
-import { Disk } from "#playground/simulation/disk.ts";
 import { type Member, MemoryCluster } from "../../../support/in-process/memory-cluster.ts";
+import { VirtualDisks } from "../../../support/in-process/virtual-disks.ts";
 import { putAt } from "../../../support/in-process/writes.ts";
-
-const PROCESS = { alive: true, spend() {}, kill() {} };
 
 /** A group of three with W = 1 that has not started yet. */
 function createThree({ durable = true, failoverMs = 0 } = {}) {
-  const disks = new Map<string, Disk>();
-  const open = (id: string) => disks.getOrInsert(id, new Disk()).open(PROCESS);
+  const disks = new VirtualDisks();
   const logged: string[] = [];
   const log = (event: string, fields?: object) => logged.push(event + JSON.stringify(fields));
   const group = new MemoryCluster({
     followers: 2,
     writeQuorum: 1,
-    ...(durable && { createStorage: open }),
+    ...(durable && { createStorage: disks.createStorage }),
     ...(failoverMs > 0 && { failoverMs }),
     logger: { ...silentLogger, warn: log, error: log },
   });

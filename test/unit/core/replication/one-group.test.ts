@@ -4,18 +4,16 @@ import { silentLogger } from "#base/logging/log.ts";
 import { checkLoneData } from "#core/replication/node/lone-data.ts";
 import { MembershipCheck } from "#core/replication/node/membership-check.ts";
 import type { NodeSettings } from "#core/replication/options.ts";
-import { InspectedDisk } from "../../../simulation/world/inspected-disk.ts";
 import type { Member } from "../../../support/in-process/memory-cluster.ts";
+import { VirtualDisks } from "../../../support/in-process/virtual-disks.ts";
 import { Changing } from "./changing-cluster.ts";
 
 const [FIRST, NEW] = ["http://leader", "http://new"];
-const USER = { alive: true, spend() {}, kill() {} };
 
 /** A group that has `key`. Deleting a node's disk wipes that node. */
 async function startGroup(voters: number, hasDisks = true) {
-  const disks = new Map<string, InspectedDisk>();
-  const diskOf = (nodeId: string) => disks.getOrInsertComputed(nodeId, () => new InspectedDisk());
-  const createStorage = (nodeId: string) => diskOf(nodeId).open(USER);
+  const disks = new VirtualDisks();
+  const { createStorage } = disks;
   const group = await Changing.start(voters, {}, hasDisks ? { createStorage } : {});
   await group.outcome(group.write("key", "1"));
   await group.clock.advance(1_000);
@@ -35,7 +33,7 @@ async function startGroup(voters: number, hasDisks = true) {
     await group.untilHolds(() => !leading.running);
     expect(node.group.empty).toBe(true);
   }
-  return { group, disks, diskOf, interruptRefill };
+  return { group, disks, interruptRefill };
 }
 
 describe("a node that has only been alone", () => {
@@ -64,8 +62,8 @@ describe("a node that has only been alone", () => {
   });
 
   test("does not lead from an old copy of its directory once its group has grown", async () => {
-    const { group, disks, diskOf } = await startGroup(1);
-    const copy = diskOf("leader").copy();
+    const { group, disks } = await startGroup(1);
+    const copy = disks.of("leader").copy();
     for (const name of ["n2", "n3"]) await group.add(name);
     await group.clock.advance(1_000);
     group.leader.stop();
@@ -134,11 +132,11 @@ describe("a node whose refill is interrupted", () => {
 });
 
 test("a leader whose directory was swapped with a follower's reaches that follower", async () => {
-  const { group, disks, diskOf } = await startGroup(3);
+  const { group, disks } = await startGroup(3);
   const swapped = [group.leader, group.follower(0)];
   for (const member of swapped) member.stop();
-  const first = diskOf("leader");
-  disks.set("leader", diskOf("follower1")).set("follower1", first);
+  const first = disks.of("leader");
+  disks.set("leader", disks.of("follower1")).set("follower1", first);
   for (const member of swapped) member.start();
   await group.outcome(group.follower(0).service.promote({ force: false }));
   await group.untilHolds(() => group.all.every(({ service }) => service.readiness().ready));

@@ -6,31 +6,28 @@ import { transactionOf } from "#core/contracts/requests/transaction.ts";
 import { LIBRARY_PREFIX } from "#core/entries/keys/internal-keys.ts";
 import type { Link } from "#core/links/network.ts";
 import { readBatch } from "#server/http/request/batch-body.ts";
-import { InspectedDisk } from "../../../simulation/world/inspected-disk.ts";
+import type { InspectedDisk } from "../../../simulation/world/inspected-disk.ts";
 import { kvErrorOf } from "../../../support/checks/kv-error.ts";
 import { type Member, startMemoryCluster } from "../../../support/in-process/memory-cluster.ts";
+import { VirtualDisks } from "../../../support/in-process/virtual-disks.ts";
 import { deleteAt, putAt } from "../../../support/in-process/writes.ts";
 
 /** Long enough for the followers to learn what each member has confirmed. */
 const SPREAD_MS = 1_000;
-const PROCESS = { alive: true, spend() {}, kill() {} };
 
 /** A group of three with W = 1 by default, whose disks can be copied. It has the key `old`. */
 async function startThree(
   options: { failoverMs?: number; durable?: boolean; writeQuorum?: number } = {},
 ) {
   const { durable = true, ...settings } = options;
-  const disks = new Map(
-    ["leader", "follower1", "follower2"].map((id) => [id, new InspectedDisk()]),
-  );
-  const diskOf = (id: string) => disks.get(id) as InspectedDisk;
+  const disks = new VirtualDisks();
   const errors: string[] = [];
   const group = await startMemoryCluster({
     followers: 2,
     writeQuorum: 1,
     ...settings,
-    ...(durable && { createStorage: (id: string) => diskOf(id).open(PROCESS) }),
-    createFile: (id, name) => diskOf(id).createFile(name),
+    ...(durable && { createStorage: disks.createStorage }),
+    createFile: disks.createFile,
     logger: { ...silentLogger, error: (event) => errors.push(event) },
   });
   const [a, b, c] = [group.leader, group.follower(0), group.follower(1)];
@@ -39,7 +36,7 @@ async function startThree(
   const settle = () => group.clock.advance(SPREAD_MS);
   /** Copies the disk now. The returned function stops the node and restores the copy. */
   function copy(member: Member) {
-    const copied = diskOf(member.settings.nodeId).copy();
+    const copied = disks.of(member.settings.nodeId).copy();
     return () => {
       if (member.running) member.stop();
       disks.set(member.settings.nodeId, copied);
@@ -55,7 +52,7 @@ async function startThree(
     errors,
     put,
     settle,
-    disk: ({ settings: { nodeId } }: Member) => diskOf(nodeId),
+    disk: ({ settings: { nodeId } }: Member) => disks.of(nodeId),
     copy,
     /** Stops the node with a disk that lacks the group's last write, `new`. */
     async rollBack(member: Member) {

@@ -8,8 +8,8 @@ import type { Entry } from "#core/entries/formats/entry.ts";
 import { QUORUM_KEY, quorumToValue, stableQuorum } from "#core/entries/group/quorum-entry.ts";
 import { createStream } from "#playground/simulation/draw.ts";
 import { between, chance, pick } from "../../../simulation/draw.ts";
-import { InspectedDisk } from "../../../simulation/world/inspected-disk.ts";
 import { MemoryCluster } from "../../../support/in-process/memory-cluster.ts";
+import { VirtualDisks } from "../../../support/in-process/virtual-disks.ts";
 import { deleteAt, putAt } from "../../../support/in-process/writes.ts";
 import { SEED } from "../../../support/runner/seed.ts";
 import { byTier } from "../../../support/runner/tier.ts";
@@ -17,21 +17,16 @@ import { Changing } from "./changing-cluster.ts";
 import { rewriteMessages, Tampering } from "./tampering-network.ts";
 
 const STEPS = 60;
-const DISK_USER = { alive: true, spend() {}, kill() {} };
 
 /** What clients, operators and faults do meanwhile. */
-function actionsOf(
-  group: Changing,
-  disks: Map<string, InspectedDisk>,
-  random: Random,
-): (() => unknown)[] {
+function actionsOf(group: Changing, disks: VirtualDisks, random: Random): (() => unknown)[] {
   const any = () => pick(random, group.all);
   const leader = () => (group.all.find(({ node }) => node.group.leader) ?? any()).service;
   const key = () => `k${between(random, 1, 4)}`;
   const put = () => putAt(leader(), key(), "1");
   const force = () => chance(random, 0.6);
   const promote = () => any().service.promote({ force: force() });
-  const copies = new Map<string, InspectedDisk>();
+  const copies = new VirtualDisks();
   return [
     ...[put, put, put, put, put, promote, promote, promote, promote, promote],
     () => deleteAt(leader(), key()),
@@ -43,13 +38,13 @@ function actionsOf(
       // The node loses its disk the first time, and returns to an earlier copy after that.
       const member = any();
       const { nodeId } = member.settings;
-      const earlier = copies.get(nodeId) ?? new InspectedDisk();
-      copies.set(nodeId, disks.get(nodeId)?.copy() ?? new InspectedDisk());
+      const earlier = copies.of(nodeId);
+      copies.set(nodeId, disks.of(nodeId).copy());
       disks.set(nodeId, earlier);
       member.restart();
     },
     () => {
-      const { conditions } = disks.get(any().settings.nodeId) ?? new InspectedDisk();
+      const { conditions } = disks.of(any().settings.nodeId);
       conditions.full = true;
       group.clock.after(400, () => Object.assign(conditions, { full: false }));
     },
@@ -66,9 +61,8 @@ function actionsOf(
 /** Throws if a node does. Returns the types of the forged messages. */
 async function run(seed: number): Promise<Set<string>> {
   const random = createStream(seed, "unreliable peers");
-  const disks = new Map<string, InspectedDisk>();
-  const createStorage = (nodeId: string) =>
-    disks.getOrInsert(nodeId, new InspectedDisk()).open(DISK_USER);
+  const disks = new VirtualDisks();
+  const { createStorage } = disks;
   const group = new Changing({
     seed,
     followers: 2,

@@ -9,6 +9,7 @@ import { rolledBackOf, votersOf } from "#server/diagnosis/recovery.ts";
 import { readinessFields, statusFields } from "#server/http/admin/status.ts";
 import { InspectedDisk } from "../../../simulation/world/inspected-disk.ts";
 import { type Member, MemoryCluster } from "../../../support/in-process/memory-cluster.ts";
+import { VirtualDisks } from "../../../support/in-process/virtual-disks.ts";
 import { putAt } from "../../../support/in-process/writes.ts";
 import { FULL_SUITE } from "../../../support/runner/tier.ts";
 
@@ -21,36 +22,30 @@ interface Setup {
   readonly automatic: boolean;
 }
 
-const PROCESS = { alive: true, spend() {}, kill() {} };
 /** Long enough for every election and admission that can happen without help. */
 const SETTLE_MS = 8_000;
 
 class Scenario {
   readonly cluster: MemoryCluster;
   readonly members: readonly Member[];
-  readonly #disks = new Map<string, InspectedDisk>();
+  readonly #disks = new VirtualDisks();
 
   constructor({ nodes, writeQuorum, durable, automatic }: Setup) {
     this.cluster = new MemoryCluster({
       followers: nodes - 1,
       writeQuorum,
       ...(automatic && { failoverMs: 2_000 }),
-      ...(durable && { createStorage: (id: string) => this.#diskOf(id).open(PROCESS) }),
-      createFile: (id, name) => this.#diskOf(id).createFile(name),
+      ...(durable && { createStorage: this.#disks.createStorage }),
+      createFile: this.#disks.createFile,
     });
     this.members = [this.cluster.leader, ...this.cluster.followers];
-  }
-
-  #diskOf(id: string): InspectedDisk {
-    if (!this.#disks.has(id)) this.#disks.set(id, new InspectedDisk());
-    return this.#disks.get(id) as InspectedDisk;
   }
 
   /** The first fate is the leader's. */
   async suffer(fates: readonly Fate[]): Promise<void> {
     const having = (...some: Fate[]) =>
       this.members.filter((_, at) => some.includes(fates[at] ?? "up"));
-    const diskOf = ({ settings }: Member) => this.#diskOf(settings.nodeId);
+    const diskOf = ({ settings }: Member) => this.#disks.of(settings.nodeId);
     const replacements = new Map([
       ...having("rolled back").map((member) => [member, diskOf(member).copy()] as const),
       ...having("emptied").map((member) => [member, new InspectedDisk()] as const),

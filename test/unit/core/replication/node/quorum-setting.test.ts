@@ -1,24 +1,20 @@
 /** Restarts with another WRITE_QUORUM, and what `kvnode status` says meanwhile. */
 import { describe, expect, test } from "bun:test";
-import type { Storage } from "#core/contracts/interfaces/storage.ts";
 import type { NodeSettings } from "#core/replication/options.ts";
 import { groupOf } from "#server/diagnosis/group.ts";
 import { pendingQuorumNotes } from "#server/diagnosis/pending-quorum.ts";
 import { readinessFields, statusFields } from "#server/http/admin/status.ts";
-import { InspectedDisk } from "../../../../simulation/world/inspected-disk.ts";
 import type { Member } from "../../../../support/in-process/memory-cluster.ts";
+import { VirtualDisks } from "../../../../support/in-process/virtual-disks.ts";
 import { recordedLog } from "../../../../support/stand-ins/recorded-log.ts";
 import { Changing } from "../changing-cluster.ts";
 
-const PROCESS = { alive: true, spend() {}, kill() {} };
 const MANUAL = { failoverMs: undefined };
 
 /** Starts three voters with disks and WRITE_QUORUM=1. */
 async function start(settings: Partial<NodeSettings> = {}) {
-  const disks = new Map<string, InspectedDisk>();
-  const createStorage = (id: string): Storage => {
-    return disks.getOrInsertComputed(id, () => new InspectedDisk()).open(PROCESS);
-  };
+  const disks = new VirtualDisks();
+  const { createStorage } = disks;
   const { logger, reasons } = recordedLog();
   const explicit = { defaultQuorum: false, ...settings };
   const group = await Changing.start(3, explicit, { createStorage, logger });
