@@ -3,8 +3,6 @@
  * real nodes on the in-memory network and a virtual clock.
  */
 
-import { silentLogger } from "#base/logging/log.ts";
-import type { Storage } from "#core/contracts/interfaces/storage.ts";
 import {
   type AssignedReplica,
   type Assignment,
@@ -17,16 +15,15 @@ import type { Group } from "#core/replication/group/group.ts";
 import type { GroupLeader } from "#core/replication/leader/group-leader.ts";
 import { Node } from "#core/replication/node/node.ts";
 import type { NodeSettings } from "#core/replication/options.ts";
-import { createMemoryStorage } from "#core/storage/memory.ts";
-import { PLAIN_SETTINGS } from "#playground/simulation/plain-settings.ts";
-import { VirtualWorld } from "./virtual-world.ts";
+import { settingsOf } from "./node-settings.ts";
+import { VirtualWorld, type WorldOptions } from "./virtual-world.ts";
 
 /** The one partition. */
 export const PARTITION = 7;
 
-interface Running {
-  readonly node: Node;
-  stopListening(): void;
+interface Options extends WorldOptions {
+  readonly replicas: number;
+  readonly writeQuorum: number;
 }
 
 export class AppointedWorkers extends VirtualWorld {
@@ -34,49 +31,24 @@ export class AppointedWorkers extends VirtualWorld {
   settings: Partial<NodeSettings> = {};
   build: Build | undefined;
   readonly #cluster: ClusterIdentity;
-  readonly #running = new Map<string, Running>();
-  readonly #createStorage: (worker: string) => Storage;
+  readonly #running = new Map<string, { node: Node; stopListening(): void }>();
   #assignment: Assignment | undefined;
 
-  constructor(options: {
-    readonly replicas: number;
-    readonly writeQuorum: number;
-    readonly createStorage?: (worker: string) => Storage;
-  }) {
-    super(10_000);
+  constructor(options: Options) {
+    super(10_000, options);
     const { replicas, writeQuorum } = options;
     this.#cluster = { id: "test", name: "test", partitions: 64, replicas, writeQuorum };
-    this.#createStorage = options.createStorage ?? createMemoryStorage;
   }
 
   start(...workers: readonly string[]): void {
     for (const nodeId of workers) {
-      const address = addressOf(nodeId);
       const node = new Node({
+        ...this.partsOf(nodeId),
         createEngine,
-        settings: {
-          ...PLAIN_SETTINGS,
-          nodeId,
-          address,
-          cluster: "test",
-          role: "worker",
-          followers: [],
-          writeQuorum: 0,
-          minDelayMs: 0,
-          maxDelayMs: 0,
-          replicationTimeoutMs: 2_000,
-          linkQueueBytes: 16 * 1024 * 1024,
-          pendingBytes: 64 * 1024 * 1024,
-          ...this.settings,
-        },
+        settings: { ...settingsOf(nodeId), role: "worker", followers: [], ...this.settings },
         build: this.build,
-        clock: this.clock,
-        network: this.network,
-        random: this.nextRandom(),
-        storage: this.#createStorage(nodeId),
-        logger: silentLogger,
       });
-      const stopListening = this.network.listen(address, node.accept);
+      const stopListening = this.network.listen(node.settings.address, node.accept);
       this.#running.set(nodeId, { node, stopListening });
       node.start();
       this.#tell(nodeId);
@@ -163,12 +135,8 @@ export class AppointedWorkers extends VirtualWorld {
 export function copies(workers: string, copy = 1): readonly AssignedReplica[] {
   return [...workers].map((worker) => ({
     worker,
-    address: addressOf(worker),
+    address: settingsOf(worker).address,
     slot: worker.charCodeAt(0) - "a".charCodeAt(0),
     copy,
   }));
-}
-
-function addressOf(worker: string): string {
-  return `http://${worker}`;
 }

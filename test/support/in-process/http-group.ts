@@ -10,20 +10,18 @@ import { createEngine } from "#core/engine/engine.ts";
 import { Node } from "#core/replication/node/node.ts";
 import { createGroupService } from "#core/routing/group/service.ts";
 import { createMemoryStorage } from "#core/storage/memory.ts";
-import { PLAIN_SETTINGS } from "#playground/simulation/plain-settings.ts";
 import { createApp } from "#server/http/app.ts";
 import type { LinkFaults } from "#server/transport/link-faults.ts";
 import { createWebSocketNetwork } from "#server/transport/web-socket-network.ts";
 import { waitUntil } from "../runner/wait-until.ts";
 import { firstEpochClock } from "../stand-ins/first-epoch-clock.ts";
 import { type HttpMember, HttpServer } from "./http-server.ts";
+import { settingsOf } from "./node-settings.ts";
 
 export const MAX_VALUE_BYTES = 64 * 1024;
 
 /** The memory limit for request bodies that are being received. */
 export const PENDING_BYTES = 1024 * 1024;
-
-const MEBIBYTE = 1024 * 1024;
 
 export interface HttpNode extends HttpMember, AsyncDisposable {
   readonly id: string;
@@ -81,18 +79,13 @@ export function startHttpNode(options: HttpNodeOptions): HttpNode {
   node = new Node({
     createEngine,
     settings: {
-      ...PLAIN_SETTINGS,
-      nodeId: id,
+      ...settingsOf(id),
       address: url,
       cluster: "kvnode",
       role: addresses === undefined ? "follower" : "leader",
       followers: addresses ?? [],
       writeQuorum,
-      minDelayMs: 0,
-      maxDelayMs: 0,
       replicationTimeoutMs,
-      linkQueueBytes: 16 * MEBIBYTE,
-      pendingBytes: 64 * MEBIBYTE,
     },
     clock: options.hasRealTime ? systemClock : firstEpochClock,
     random: systemRandom,

@@ -10,7 +10,6 @@ import { Callee } from "#core/routing/calls/callee.ts";
 import { createMemoryStorage } from "#core/storage/memory.ts";
 import { Worker, type WorkerSettings } from "#core/worker/worker.ts";
 import { MemoryControllerStore } from "#playground/simulation/memory-controller-store.ts";
-import { PLAIN_SETTINGS } from "#playground/simulation/plain-settings.ts";
 import { createApp } from "#server/http/app.ts";
 import { createForward } from "#server/serving/forward.ts";
 import { createHttpController } from "#server/transport/http-controller.ts";
@@ -18,8 +17,7 @@ import { createWebSocketNetwork } from "#server/transport/web-socket-network.ts"
 import { type HttpController, startHttpController } from "./http-controller.ts";
 import { MAX_VALUE_BYTES, PENDING_BYTES, waitUntilReady } from "./http-group.ts";
 import { type HttpMember, HttpServer } from "./http-server.ts";
-
-const MEBIBYTE = 1024 * 1024;
+import { settingsOf } from "./node-settings.ts";
 
 export interface HttpWorker extends HttpMember {
   readonly id: string;
@@ -91,18 +89,14 @@ export function startHttpWorker({
   const server = new HttpServer(PATIENT_MS, (link) => worker.node.accept(link));
   const { url, port, logger, errors } = server;
   const settings: WorkerSettings = {
-    ...PLAIN_SETTINGS,
+    ...settingsOf(given.nodeId),
     address: url,
     cluster: "kvnode",
     partitions: 8,
     replicas: 3,
     writeQuorum: 2,
     heartbeatIntervalMs: 100,
-    minDelayMs: 0,
-    maxDelayMs: 0,
     replicationTimeoutMs: PATIENT_MS,
-    linkQueueBytes: 16 * MEBIBYTE,
-    pendingBytes: 64 * MEBIBYTE,
     ...given,
   };
   const network = createWebSocketNetwork();

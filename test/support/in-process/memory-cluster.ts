@@ -3,29 +3,25 @@
  * seeded randomness. Minutes pass in a moment, and every run is the same.
  */
 
-import { type Logger, silentLogger } from "#base/logging/log.ts";
 import { runAtOnce } from "#base/scheduling/time-slice.ts";
 import type { Proposer } from "#core/contracts/interfaces/proposer.ts";
-import type { OperatorFile, Storage } from "#core/contracts/interfaces/storage.ts";
 import type { Build } from "#core/contracts/protocol/replica-state.ts";
 import { createEngine } from "#core/engine/engine.ts";
 import type { Interpreter } from "#core/engine/interpreter.ts";
 import { Node } from "#core/replication/node/node.ts";
 import type { NodeSettings } from "#core/replication/options.ts";
-import { createMemoryStorage } from "#core/storage/memory.ts";
 import { type GroupService, groupServiceOf } from "#playground/simulation/group-service.ts";
-import { PLAIN_SETTINGS } from "#playground/simulation/plain-settings.ts";
 import { withWallClock } from "../stand-ins/wall-clock.ts";
-import { VirtualWorld } from "./virtual-world.ts";
+import { settingsOf } from "./node-settings.ts";
+import { VirtualWorld, type WorldOptions } from "./virtual-world.ts";
 import { putAt, type WriteAnswer } from "./writes.ts";
 
-export interface MemoryClusterOptions {
+export interface MemoryClusterOptions extends WorldOptions {
   readonly followers: number;
   readonly writeQuorum: number;
   /** Both default to 0. */
   readonly minDelayMs?: number;
   readonly maxDelayMs?: number;
-  readonly seed?: number;
   readonly replicationTimeoutMs?: number;
   /** By default there is no automatic failover. */
   readonly failoverMs?: number;
@@ -33,13 +29,6 @@ export interface MemoryClusterOptions {
   readonly linkQueueBytes?: number;
   /** Unlimited by default. */
   readonly tombstoneMaxAgeMs?: number;
-  /** Called for each node that starts. The default is in-memory storage. */
-  readonly createStorage?: (nodeId: string) => Storage;
-  /** Called when a node saves lost writes. By default it cannot. */
-  readonly createFile?: (nodeId: string, name: string) => OperatorFile;
-  readonly savedFiles?: (nodeId: string) => string[];
-  /** Used by every node. The default discards all lines. */
-  readonly logger?: Logger;
 }
 
 /** One slot of the group. The node in it can be restarted or replaced. */
@@ -80,9 +69,10 @@ export class Member {
 
   /** Creates the node, which accepts links but does nothing by itself until it is started. */
   create(change: Partial<NodeSettings> = {}, acceptOf = (node: Node) => node.accept): Node {
-    const { clock, network, nextRandom, createStorage, createFile, logger } = this.#cluster;
+    const { clock, network } = this.#cluster;
     const settings = { ...this.settings, ...change };
     const node = new Node({
+      ...this.#cluster.partsOf(settings.nodeId),
       createEngine: (leader) => {
         this.proposer = leader;
         return createEngine(leader, this.interpreter);
@@ -90,12 +80,6 @@ export class Member {
       settings,
       build: this.build,
       clock: withWallClock(clock, () => this.wallAheadMs),
-      network,
-      random: nextRandom(),
-      storage: createStorage(settings.nodeId),
-      createFile: createFile && ((name) => createFile(settings.nodeId, name)),
-      savedFiles: () => this.#cluster.savedFiles?.(settings.nodeId) ?? [],
-      logger,
     });
     const stopListening = network.listen(settings.address, acceptOf(node));
     this.#running = { node, service: groupServiceOf(node), stopListening };
@@ -126,43 +110,29 @@ export class Member {
 export class MemoryCluster extends VirtualWorld {
   readonly leader: Member;
   readonly followers: readonly Member[];
-  readonly createStorage: (nodeId: string) => Storage;
-  readonly createFile: MemoryClusterOptions["createFile"];
-  readonly savedFiles: MemoryClusterOptions["savedFiles"];
-  readonly logger: Logger;
 
   constructor(options: MemoryClusterOptions) {
-    super(30_000, options.seed);
-    this.createStorage = options.createStorage ?? createMemoryStorage;
-    this.createFile = options.createFile;
-    this.savedFiles = options.savedFiles;
-    this.logger = options.logger ?? silentLogger;
-    const common = {
-      ...PLAIN_SETTINGS,
-      cluster: "test",
-      writeQuorum: options.writeQuorum,
-      minDelayMs: options.minDelayMs ?? 0,
-      maxDelayMs: options.maxDelayMs ?? 0,
-      replicationTimeoutMs: options.replicationTimeoutMs ?? 2_000,
-      failoverMs: options.failoverMs,
-      tombstoneMaxAgeMs: options.tombstoneMaxAgeMs ?? PLAIN_SETTINGS.tombstoneMaxAgeMs,
-      featureLevelMax: options.featureLevelMax,
-      linkQueueBytes: options.linkQueueBytes ?? 16 * 1024 * 1024,
-      pendingBytes: 64 * 1024 * 1024,
+    super(30_000, options);
+    const memberOf = (nodeId: string, place: Pick<NodeSettings, "role" | "followers">) => {
+      const plain = settingsOf(nodeId);
+      return new Member(this, {
+        ...plain,
+        ...place,
+        writeQuorum: options.writeQuorum,
+        minDelayMs: options.minDelayMs ?? plain.minDelayMs,
+        maxDelayMs: options.maxDelayMs ?? plain.maxDelayMs,
+        replicationTimeoutMs: options.replicationTimeoutMs ?? plain.replicationTimeoutMs,
+        failoverMs: options.failoverMs,
+        tombstoneMaxAgeMs: options.tombstoneMaxAgeMs ?? plain.tombstoneMaxAgeMs,
+        featureLevelMax: options.featureLevelMax,
+        linkQueueBytes: options.linkQueueBytes ?? plain.linkQueueBytes,
+      });
     };
-    const ids = Array.from({ length: options.followers }, (_, index) => `follower${index + 1}`);
-    this.followers = ids.map((nodeId) => {
-      const address = `http://${nodeId}`;
-      const role = "follower" as const;
-      return new Member(this, { ...common, nodeId, address, role, followers: [] });
-    });
-    this.leader = new Member(this, {
-      ...common,
-      nodeId: "leader",
-      address: "http://leader",
-      role: "leader",
-      followers: this.followers.map(({ settings }) => settings.address),
-    });
+    this.followers = Array.from({ length: options.followers }, (_, index) =>
+      memberOf(`follower${index + 1}`, { role: "follower", followers: [] }),
+    );
+    const followers = this.followers.map(({ settings }) => settings.address);
+    this.leader = memberOf("leader", { role: "leader", followers });
   }
 
   /** Starts every node and waits until the leader accepts writes and every follower is synced. */

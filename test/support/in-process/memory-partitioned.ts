@@ -4,10 +4,8 @@
  */
 
 import { KvError } from "#base/errors.ts";
-import { type Logger, silentLogger } from "#base/logging/log.ts";
 import type { ForwardPort, Sent } from "#core/contracts/interfaces/forward-port.ts";
 import type { KvService } from "#core/contracts/interfaces/service.ts";
-import type { Storage } from "#core/contracts/interfaces/storage.ts";
 import type { ControllerPort } from "#core/contracts/protocol/heartbeat.ts";
 import { partitionOf } from "#core/contracts/protocol/placement.ts";
 import { Controller, type ControllerOptions } from "#core/controller/controller.ts";
@@ -15,32 +13,27 @@ import type { Node } from "#core/replication/node/node.ts";
 import { Callee } from "#core/routing/calls/callee.ts";
 import { linkedForward } from "#core/routing/calls/caller.ts";
 import type { CalledService } from "#core/routing/calls/methods.ts";
-import { createMemoryStorage } from "#core/storage/memory.ts";
 import { Worker, type WorkerSettings } from "#core/worker/worker.ts";
 import { MemoryControllerStore } from "#playground/simulation/memory-controller-store.ts";
-import { PLAIN_SETTINGS } from "#playground/simulation/plain-settings.ts";
 import { liveOf } from "../checks/live-entries.ts";
 import { functionsOf } from "../stand-ins/wall-clock.ts";
-import { VirtualWorld } from "./virtual-world.ts";
+import { settingsOf } from "./node-settings.ts";
+import { VirtualWorld, type WorldOptions } from "./virtual-world.ts";
 
-export interface MemoryPartitionedOptions {
+export interface MemoryPartitionedOptions extends WorldOptions {
   readonly workers: number;
   readonly partitions?: number;
   readonly replicas?: number;
   readonly writeQuorum?: number;
-  readonly seed?: number;
   readonly pendingBytes?: number;
   readonly heartbeatTimeoutMs?: number;
   readonly linkQueueBytes?: number;
   /** Unlimited by default. */
   readonly tombstoneMaxAgeMs?: number;
-  /** Called for each worker that starts. The default is in-memory storage. */
-  readonly createStorage?: (nodeId: string) => Storage;
-  readonly logger?: Logger;
 }
 
-const TIMEOUT_MS = 2_000;
-const FORWARD_TIMEOUT_MS = TIMEOUT_MS + 500;
+/** A little longer than the replication timeout. */
+const FORWARD_TIMEOUT_MS = 2_500;
 
 /** One slot of the cluster. The worker in it can be restarted or replaced. */
 export class WorkerPlace {
@@ -82,18 +75,15 @@ export class WorkerPlace {
   }
 
   start(change: Partial<WorkerSettings> = {}): void {
-    const { clock, network, nextRandom, createStorage, logger } = this.#cluster;
+    const { clock, network, logger } = this.#cluster;
     const settings = { ...this.settings, ...change };
     const worker = new Worker({
+      ...this.#cluster.partsOf(this.id),
       settings,
       clock: {
         ...functionsOf(clock),
         timeOfDayMs: () => clock.timeOfDayMs() + this.wallAheadMs,
       },
-      network,
-      random: nextRandom(),
-      storage: createStorage(this.id),
-      logger,
       controller: this.#cluster.controllerFor(this),
       forward: (node) => this.#cluster.forwardFor(node),
     });
@@ -141,16 +131,12 @@ export class WorkerPlace {
 
 export class MemoryPartitioned extends VirtualWorld {
   readonly workers: readonly WorkerPlace[];
-  readonly createStorage: (nodeId: string) => Storage;
-  readonly logger: Logger;
   readonly #settings: ControllerOptions;
   readonly #store = new MemoryControllerStore();
   #controller: Controller | undefined;
 
   constructor(options: MemoryPartitionedOptions) {
-    super(60_000, options.seed);
-    this.createStorage = options.createStorage ?? createMemoryStorage;
-    this.logger = options.logger ?? silentLogger;
+    super(60_000, options);
     const cluster = {
       cluster: "test",
       partitions: options.partitions ?? 4,
@@ -158,19 +144,15 @@ export class MemoryPartitioned extends VirtualWorld {
       writeQuorum: options.writeQuorum ?? 2,
     };
     this.workers = Array.from({ length: options.workers }, (_, index) => {
+      const plain = settingsOf(`w${index + 1}`);
       return new WorkerPlace(this, {
-        ...PLAIN_SETTINGS,
+        ...plain,
         ...cluster,
-        nodeId: `w${index + 1}`,
-        address: `http://w${index + 1}`,
         controller: "http://controller",
         heartbeatIntervalMs: 1_000,
-        minDelayMs: 0,
-        maxDelayMs: 0,
-        replicationTimeoutMs: TIMEOUT_MS,
-        tombstoneMaxAgeMs: options.tombstoneMaxAgeMs ?? PLAIN_SETTINGS.tombstoneMaxAgeMs,
-        linkQueueBytes: options.linkQueueBytes ?? 16 * 1024 * 1024,
-        pendingBytes: options.pendingBytes ?? 64 * 1024 * 1024,
+        tombstoneMaxAgeMs: options.tombstoneMaxAgeMs ?? plain.tombstoneMaxAgeMs,
+        linkQueueBytes: options.linkQueueBytes ?? plain.linkQueueBytes,
+        pendingBytes: options.pendingBytes ?? plain.pendingBytes,
       });
     });
     this.#settings = {

@@ -9,8 +9,7 @@ import { Node } from "#core/replication/node/node.ts";
 import { Callee } from "#core/routing/calls/callee.ts";
 import { linkedForward } from "#core/routing/calls/caller.ts";
 import type { CalledService } from "#core/routing/calls/methods.ts";
-import { createMemoryStorage } from "#core/storage/memory.ts";
-import { PLAIN_SETTINGS } from "#playground/simulation/plain-settings.ts";
+import { settingsOf } from "../../../../support/in-process/node-settings.ts";
 import { VirtualWorld } from "../../../../support/in-process/virtual-world.ts";
 
 export const TO = "http://callee";
@@ -77,24 +76,8 @@ export class CallWorld extends VirtualWorld {
 
   #createNode(nodeId: string): Node {
     return new Node({
-      settings: {
-        ...PLAIN_SETTINGS,
-        nodeId,
-        address: `http://${nodeId}`,
-        cluster: "test",
-        role: "follower",
-        followers: [],
-        writeQuorum: 0,
-        minDelayMs: 0,
-        maxDelayMs: 0,
-        replicationTimeoutMs: 2_000,
-        linkQueueBytes: 2 ** 24,
-        pendingBytes: 2 ** 26,
-      },
-      clock: this.clock,
-      random: this.nextRandom(),
-      network: this.network,
-      storage: createMemoryStorage(),
+      ...this.partsOf(nodeId),
+      settings: { ...settingsOf(nodeId), role: "follower", followers: [] },
       createEngine,
       logger: this.#logger(),
     });
