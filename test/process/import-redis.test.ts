@@ -1,10 +1,11 @@
 /** `kvnode import --from`, from real Redis servers into a real node. */
 import { afterAll, beforeAll, describe, expect, spyOn, test } from "bun:test";
-import { connect, createServer, type Socket } from "node:net";
+import type { Socket } from "node:net";
 import { Redis } from "ioredis";
 import { duplicateFilter } from "#tools/cli/import/redis/scan.ts";
 import { parseRedisUrl } from "#tools/cli/import/redis/url.ts";
 import { checkUsedCommands } from "#tools/cli/import/redis/used-commands.ts";
+import { WatchingProxy } from "../support/faults/watching-proxy.ts";
 import { call } from "../support/http/call.ts";
 import {
   type HttpGroup,
@@ -23,7 +24,6 @@ import { type RedisServer, startRedisServer } from "../support/processes/redis-s
 import { has } from "../support/runner/needs.ts";
 import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
-import { listenLocally } from "../support/stand-ins/local-server.ts";
 
 const PASSWORD = "p@ss/w0rd";
 const newDirectory = temporaryDirectories();
@@ -117,20 +117,9 @@ describe.if(has("redis-server"))("an import from Redis", () => {
     when: (request: string) => boolean,
     act: (client: Socket) => unknown,
   ) {
-    const proxy = createServer((client) => {
-      const server = connect(port, "127.0.0.1");
-      server.pipe(client).on("error", () => {});
-      client.on("close", () => server.destroy());
-      client.on("data", async (bytes) => {
-        client.pause();
-        if (when(bytes.toString())) await act(client);
-        if (!client.destroyed) server.write(bytes);
-        client.resume();
-      });
-    });
-    const result = await run(urlOf(await listenLocally(proxy), database));
-    proxy.close();
-    return result;
+    using proxy = new WatchingProxy();
+    const front = await proxy.listen(port, (bytes, client) => when(`${bytes}`) && act(client));
+    return await run(urlOf(front, database));
   }
 
   beforeAll(async () => {

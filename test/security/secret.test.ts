@@ -1,7 +1,7 @@
 /** PEER_SECRET on real nodes: unknown peers, replays, relays and a rolling change. */
 import { afterEach, beforeEach, expect, test } from "bun:test";
 import { once } from "node:events";
-import { connect, createServer } from "node:net";
+import { connect } from "node:net";
 import { silentLogger } from "#base/logging/log.ts";
 import { connectTo } from "#base/net/dial.ts";
 import type { PeerMessage } from "#core/contracts/protocol/messages.ts";
@@ -11,6 +11,7 @@ import { decodeFrame, FrameEncoder } from "#server/transport/frames.ts";
 import { WebSocketClient } from "#server/transport/web-socket-client.ts";
 import { openingRequest } from "../fuzz/web-socket-bytes.ts";
 import { helloOf } from "../support/data/hello.ts";
+import { WatchingProxy } from "../support/faults/watching-proxy.ts";
 import { statusOf } from "../support/http/raw-http.ts";
 import { Credentials } from "../support/processes/credentials.ts";
 import { freePort } from "../support/processes/free-port.ts";
@@ -39,13 +40,9 @@ async function startFollower(env: Record<string, string>): Promise<GroupNode> {
 /** Relays connections to a node, and records what they send. */
 function relay(port: number, to: GroupNode) {
   const sent: Buffer[] = [];
-  const server = createServer((near) => {
-    const far = connect(Number(to.env.PORT), "127.0.0.1");
-    near.on("data", (bytes: Buffer) => sent.push(bytes));
-    near.on("error", () => far.destroy()).pipe(far);
-    far.on("error", () => near.destroy()).pipe(near);
-  }).listen(port, "127.0.0.1");
-  return { sent, [Symbol.dispose]: () => void server.close() };
+  const proxy = new WatchingProxy();
+  void proxy.listen(Number(to.env.PORT), (bytes) => sent.push(bytes), port);
+  return Object.assign(proxy, { sent });
 }
 
 /** Sends the requests in order on one connection, and returns their status codes. */

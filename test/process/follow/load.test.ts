@@ -43,7 +43,7 @@ test.if(hasReference()).each([
     if (steps.length > 0) return;
     // With so many bytes of names, the import interrupts its scan for the changed keys.
     await churn(from.client, 2_500, 10_000);
-    await waitUntil(() => via.passed.replyBytes > 25_000_000);
+    await waitUntil(() => via.proxy.replyBytes > 25_000_000);
   });
   if (flags) {
     await from.client.config("SET", "cluster-announce-port", via.port);

@@ -1,7 +1,8 @@
 /** Real servers at both ends of `kvnode import --follow`, which end with each test. */
 import { afterEach } from "bun:test";
-import { connect as connectTo, createServer } from "node:net";
+import type { Socket } from "node:net";
 import { Cluster, Redis } from "ioredis";
+import { WatchingProxy } from "../../support/faults/watching-proxy.ts";
 import { freePort } from "../../support/processes/free-port.ts";
 import { type GroupNode, startKvnode } from "../../support/processes/kvnode-process.ts";
 import type { Env } from "../../support/processes/nodes.ts";
@@ -10,7 +11,6 @@ import { startRedisServer } from "../../support/processes/redis-server.ts";
 import { REFERENCES, type Reference } from "../../support/processes/references.ts";
 import { temporaryDirectories } from "../../support/runner/temporary-directory.ts";
 import { waitUntil } from "../../support/runner/wait-until.ts";
-import { listenLocally } from "../../support/stand-ins/local-server.ts";
 
 export const HOST = "127.0.0.1";
 export const FOLLOWING = "All keys are copied";
@@ -90,30 +90,15 @@ export function followServers() {
 
   /** Changes no byte, but waits for `before` to time the application's writes or to slow reads. */
   async function relay(to: { port: number }, before: BeforeRequest) {
-    const passed = { replyBytes: 0 };
-    const server = createServer((client) => {
-      const redis = connectTo(to.port, HOST);
-      for (const socket of [client, redis]) {
-        socket.setNoDelay(true).on("error", () => {});
-        socket.on("close", () => [client.destroy(), redis.destroy()]);
-      }
-      redis.on("data", (bytes: Buffer) =>
-        client.write(bytes, () => (passed.replyBytes += bytes.length)),
-      );
-      let isSubscribed = false;
-      client.on("data", async (bytes: Buffer) => {
-        client.pause();
-        const request = bytes.toString("latin1");
-        await before(request, isSubscribed);
-        isSubscribed ||= request.includes("\r\nsubscribe\r\n");
-        redis.write(bytes);
-        client.resume();
-      });
+    const proxy = open.use(new WatchingProxy());
+    const subscribed = new WeakSet<Socket>();
+    const port = await proxy.listen(to.port, async (bytes, client) => {
+      const request = bytes.toString("latin1");
+      await before(request, subscribed.has(client));
+      if (request.includes("\r\nsubscribe\r\n")) subscribed.add(client);
     });
-    open.defer(() => server.close());
-    const port = await listenLocally(server);
     // The relay is silent whenever this process stalls.
-    return { port, passed, url: `redis://${HOST}:${port}`, flags: ["--timeout", "1m"] };
+    return { port, proxy, url: `redis://${HOST}:${port}`, flags: ["--timeout", "1m"] };
   }
 
   function start(from: { url: string; flags?: string[] }, to: { url: string }, ...flags: string[]) {

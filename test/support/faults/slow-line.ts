@@ -1,7 +1,7 @@
 /** A TCP proxy in front of a local port, with the bandwidth and round trip of a real link. */
-import { once } from "node:events";
-import { connect, createServer, type Socket } from "node:net";
+import type { Socket } from "node:net";
 import { freePort } from "../processes/free-port.ts";
+import { TcpProxy } from "./tcp-proxy.ts";
 
 export const MBIT = 125_000;
 
@@ -16,7 +16,7 @@ interface Lane {
   bytes: number;
 }
 
-export class SlowLine implements Disposable {
+export class SlowLine extends TcpProxy {
   /** It may be changed at any time. */
   bytesPerSecond: number;
   /** How long the first bytes of a connection wait, in place of TCP's own handshake. */
@@ -24,10 +24,9 @@ export class SlowLine implements Disposable {
   readonly #delayMs: number;
   readonly #inward: Lane = { freeAtMs: 0, bytes: 0 };
   readonly #outward: Lane = { freeAtMs: 0, bytes: 0 };
-  readonly #sockets = new Set<Socket>();
-  readonly #server = createServer({ allowHalfOpen: true, noDelay: true });
 
   constructor(bytesPerSecond: number, roundTripMs = 0) {
+    super();
     this.bytesPerSecond = bytesPerSecond;
     this.#delayMs = roundTripMs / 2;
   }
@@ -42,23 +41,12 @@ export class SlowLine implements Disposable {
   }
 
   /** Forwards to `port`, and resolves to the proxy's own. */
-  async listen(port: number, ownPort = freePort()): Promise<number> {
-    this.#server.on("connection", (client) => {
-      const server = connect({ host: "127.0.0.1", port, noDelay: true, allowHalfOpen: true });
-      for (const socket of [client, server]) {
-        this.#sockets.add(socket);
-        socket.on("error", () => {}).on("close", () => this.#sockets.delete(socket));
-      }
+  listen(port: number, ownPort = freePort()): Promise<number> {
+    const join = (client: Socket, server: Socket) => {
       void this.#carry(client, server, this.#inward, this.connectMs);
       void this.#carry(server, client, this.#outward);
-    });
-    await once(this.#server.listen(ownPort, "127.0.0.1"), "listening");
-    return ownPort;
-  }
-
-  [Symbol.dispose](): void {
-    for (const socket of this.#sockets) socket.destroy();
-    this.#server.close();
+    };
+    return this.serve({ ownPort, targetPort: () => port, join, passesClose: true });
   }
 
   /** Reads only what it can send, so the rest waits in the buffers of the OS. */

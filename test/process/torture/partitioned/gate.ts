@@ -1,51 +1,26 @@
 /** A proxy from one worker to the controller, which can be blocked while both keep running. */
-import { connect, createServer, type Server, type Socket } from "node:net";
+import { CuttingProxy } from "../../../support/faults/cutting-proxy.ts";
 
-export class Gate {
+export class Gate extends CuttingProxy {
   readonly url: string;
-  readonly #server: Server;
-  readonly #sockets = new Set<Socket>();
-  #shut = false;
 
   /** Listens on `port` and forwards connections to `controllerPort`. */
   constructor(port: number, controllerPort: number) {
+    super();
     this.url = `http://127.0.0.1:${port}`;
-    this.#server = createServer((socket) => {
-      if (this.#shut) {
-        socket.destroy();
-        return;
-      }
-      const onward = connect(controllerPort, "127.0.0.1");
-      this.#keep(socket, onward);
-      this.#keep(onward, socket);
-      socket.pipe(onward).pipe(socket);
-    });
-    this.#server.listen(port, "127.0.0.1");
-    // The listener must not keep the process alive.
-    this.#server.unref();
+    void this.listen(controllerPort, port);
   }
 
   shut(): void {
-    this.#shut = true;
-    for (const socket of this.#sockets) socket.destroy();
+    this.connectionsLeft = 0;
+    this.cut();
   }
 
   open(): void {
-    this.#shut = false;
+    this.connectionsLeft = Number.POSITIVE_INFINITY;
   }
 
   end(): void {
-    this.shut();
-    this.#server.close();
-  }
-
-  #keep(socket: Socket, other: Socket): void {
-    this.#sockets.add(socket);
-    // The controller is expected to be down at times.
-    socket.on("error", () => other.destroy());
-    socket.on("close", () => {
-      this.#sockets.delete(socket);
-      other.destroy();
-    });
+    this[Symbol.dispose]();
   }
 }
