@@ -15,20 +15,15 @@ type PacerClock = Pick<Clock, "nowMs" | "endOfTurn" | "after">;
 export const STEP_MS = { besideClients: 1, alone: 2 };
 /** The pause after a step, as a multiple of its length. */
 const PAUSE = 4;
-/**
- * The same for hurried `bulk` work. It can take seconds, and without pauses each connection would
- * get only one request per step for that long.
- */
-const HURRIED_PAUSE = 1;
+/** The same after `shortenPauses`. */
+const SHORT_PAUSE = 1;
 /**
  * The node counts as having clients for this long after a request. The time is short, so that a
  * monitor's occasional polls hardly slow background work.
  */
 export const CLIENTS_STAY_MS = 25;
-/**
- * How long `hurry` shortens the pauses. A caller that is still waiting afterward calls it again.
- */
-const HURRY_MS = 50;
+/** How long `skipPauses` and `shortenPauses` last. A caller that still waits calls them again. */
+const MOMENT_MS = 50;
 /**
  * If long turns of the event loop keep delaying the steps, each step is lengthened to this share of
  * the delay, up to `stepMsMax`, so that background work still finishes.
@@ -100,8 +95,12 @@ export class Pacer implements TaskRunner {
     this.#lanes[lane].charge(spentMs);
   }
 
-  hurry(lane: LaneName): void {
-    this.#lanes[lane].hurriesUntilMs = this.#clock.nowMs() + HURRY_MS;
+  skipPauses(lane: LaneName): void {
+    this.#lanes[lane].noPausesUntilMs = this.#clock.nowMs() + MOMENT_MS;
+  }
+
+  shortenPauses(lane: LaneName): void {
+    this.#lanes[lane].shortPausesUntilMs = this.#clock.nowMs() + MOMENT_MS;
   }
 
   /**
@@ -160,11 +159,8 @@ export class Pacer implements TaskRunner {
  * first.
  */
 class Lane {
-  /**
-   * Until this time, a client is waiting for the lane's work. The adaptive lane then skips its
-   * pauses, and the bulk lane shortens them.
-   */
-  hurriesUntilMs = Number.NEGATIVE_INFINITY;
+  noPausesUntilMs = Number.NEGATIVE_INFINITY;
+  shortPausesUntilMs = Number.NEGATIVE_INFINITY;
   readonly #clock: PacerClock;
   readonly #aloneAtMs: () => number;
   readonly #isAdaptive: boolean;
@@ -213,13 +209,13 @@ class Lane {
 
   charge(spentMs: number): void {
     const nowMs = this.#clock.nowMs();
-    const pause = !this.#isAdaptive && nowMs < this.hurriesUntilMs ? HURRIED_PAUSE : PAUSE;
+    const pause = nowMs < this.shortPausesUntilMs ? SHORT_PAUSE : PAUSE;
     this.#pausesUntilMs = Math.max(this.#pausesUntilMs, nowMs) + pause * spentMs;
   }
 
   get #pauseEndsAtMs(): number {
     const endsAtMs = Math.min(this.#pausesUntilMs, this.#aloneAtMs());
-    return this.#isAdaptive && endsAtMs < this.hurriesUntilMs ? Number.NEGATIVE_INFINITY : endsAtMs;
+    return endsAtMs < this.noPausesUntilMs ? Number.NEGATIVE_INFINITY : endsAtMs;
   }
 
   readonly #schedule = (): void => {

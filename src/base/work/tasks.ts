@@ -23,8 +23,10 @@ export interface TaskRunner {
    * turn. The queue `lane` then waits longer before its next step.
    */
   charge(lane: LaneName, spentMs: number): void;
-  /** Shortens the pauses of this queue for a moment, because a client waits for its steps. */
-  hurry(lane: LaneName): void;
+  /** For a moment, runs this queue's steps without pauses, because a client waits for them. */
+  skipPauses(lane: LaneName): void;
+  /** For a moment, gives this queue half of the time. It suits awaited work that takes seconds. */
+  shortenPauses(lane: LaneName): void;
   /**
    * Creates a task that calls `work` in each of its steps. `work` returns whether it needs another
    * step, and is not called once `owner` has ended.

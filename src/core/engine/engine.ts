@@ -267,7 +267,7 @@ class LeaderEngine implements Engine {
   };
 
   readonly #hurry = (): void => {
-    this.#leader.pacer.hurry("adaptive");
+    this.#leader.pacer.skipPauses("adaptive");
     this.#leader.memory.releaseTombstones();
     this.#parts.cleanup.tick();
     this.#parts.sweep.tick();

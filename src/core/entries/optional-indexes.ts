@@ -92,7 +92,7 @@ export class OptionalIndexes {
 
   #work(step: Step, pacer: TaskRunner): boolean {
     for (const [index, readers] of this.#waiting) {
-      if (readers.size > 0) pacer.hurry("bulk");
+      if (readers.size > 0) pacer.shortenPauses("bulk");
       while (this.#step(index)) if (step.over) return true;
       this.#waiting.delete(index);
       for (const ready of readers) ready();

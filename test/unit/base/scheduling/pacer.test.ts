@@ -63,10 +63,10 @@ test("without clients, steps of 2 ms follow each other directly", async () => {
   expect([scene.clock.nowMs(), scene.longestMs("backup")]).toEqual([100, 2]);
 });
 
-test("hurried adaptive work takes no pauses, but only for a moment", async () => {
+test("skipPauses lets work take no pauses, but only for a moment", async () => {
   const scene = new Scene();
   scene.clients(() => 0.25);
-  scene.pacer.hurry("adaptive");
+  scene.pacer.skipPauses("adaptive");
   scene.task("cleanup", "adaptive", 60);
   await scene.clock.runTurns();
   const gapsMs = scene.gapsMs("cleanup");
@@ -74,10 +74,10 @@ test("hurried adaptive work takes no pauses, but only for a moment", async () =>
   expect(gapsMs.at(-1)).toBeGreaterThanOrEqual(4);
 });
 
-test("hurried bulk work leaves half of the time to clients, but only for a moment", async () => {
+test("shortenPauses leaves half of the time to clients, but only for a moment", async () => {
   const scene = new Scene();
   scene.clients(() => 0.25);
-  scene.pacer.hurry("bulk");
+  scene.pacer.shortenPauses("bulk");
   scene.task("index", "bulk", 60);
   await scene.clock.runTurns();
   const gapsMs = scene.gapsMs("index");

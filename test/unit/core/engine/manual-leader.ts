@@ -171,7 +171,8 @@ export class ManualLeader implements Proposer {
 
   readonly pacer: Proposer["pacer"] = {
     charge() {},
-    hurry() {},
+    skipPauses() {},
+    shortenPauses() {},
     task: (owner, _kind, work) => {
       const run = () => {
         if (!owner.hasEnded && work({ over: this.hasShortSteps })) this.#woken.add(run);

@@ -18,7 +18,8 @@ const PREFIXES = ["", "", "a long prefix of many keys:", storedKey(3, ""), `${IN
 class ManualPacer implements TaskRunner {
   readonly #woken = new Set<(step: Step) => boolean>();
   charge(): void {}
-  hurry(): void {}
+  skipPauses(): void {}
+  shortenPauses(): void {}
 
   task(_owner: unknown, _lane: unknown, work: (step: Step) => boolean) {
     return { wake: () => void this.#woken.add(work) };
