@@ -2,7 +2,7 @@
 
 import { madeProgress } from "#base/work/progress.ts";
 import type { Entry } from "./formats/entry.ts";
-import type { ImageReader, ImageWriter } from "./formats/image.ts";
+import type { ImagePart, ImageReader, ImageWriter } from "./formats/image.ts";
 import type { Piece } from "./formats/json-string.ts";
 import { isTombstone, isWholeValue, unpacked } from "./formats/packed-entry.ts";
 import type { CountsSinceFlush } from "./indexes/counts-since-flush.ts";
@@ -32,7 +32,7 @@ const TOMBSTONE_BYTES = 76;
  */
 export const GATHERED_AFTER = 1_024;
 
-export class IndexedStore {
+export class IndexedStore implements ImagePart {
   readonly store = new EntryStore();
   readonly records = this.store.records;
   /** The replicated entries by sequence number. Injected entries (epoch 0) are excluded. */

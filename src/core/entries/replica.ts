@@ -16,7 +16,7 @@ import { invariant } from "#base/invariant.ts";
 import { madeProgress } from "#base/work/progress.ts";
 import { type Survivors, survivorsOf } from "./flush-survivors.ts";
 import type { Entry } from "./formats/entry.ts";
-import type { ImageReader, ImageWriter } from "./formats/image.ts";
+import type { ImagePart, ImageReader, ImageWriter } from "./formats/image.ts";
 import {
   type ChangeListener,
   type Digest,
@@ -45,7 +45,7 @@ export interface ListOptions extends KeyRange {
   readonly isSample?: boolean;
 }
 
-export class Replica extends ReplicaReads {
+export class Replica extends ReplicaReads implements ImagePart {
   readonly removals = new RemovalHistory();
   /**
    * The usage codes for LRU eviction, set by `trackUsage`. Code that reads a key for a client must

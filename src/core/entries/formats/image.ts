@@ -1,9 +1,18 @@
-/**
- * An *image* is a raw copy of the in-memory store, saved at a clean stop or sent to a follower.
- * Each part of the store has a `save` and a `restore` method. `restore` runs on a new object, and
- * reads what `save` of the same build wrote, in steps of at most two blocks.
- */
+/** An *image* is a raw copy of the in-memory store, saved at a clean stop or sent to a follower. */
 import { joinBytes } from "#base/encoding/utf8.ts";
+
+const STEP_BLOCKS_MAX = 2;
+
+/** The contract of every part of the store that an image contains. */
+export interface ImagePart {
+  save(to: ImageWriter): void;
+  /**
+   * Runs on a new object, and reads exactly what `save` of the same build wrote, block for block.
+   * It must yield after at most STEP_BLOCKS_MAX blocks, because a follower restores an image while
+   * it arrives, and discards it if a step reads further.
+   */
+  restore(from: ImageReader): Generator<undefined>;
+}
 
 export interface ImageWriter {
   numbers(...numbers: number[]): void;
@@ -57,6 +66,11 @@ export class PieceReader implements ImageReader {
   readonly pieces: Uint8Array[] = [];
   readonly #number = new Float64Array(1);
   #at = 0;
+
+  /** Whether the pieces suffice for any step: its blocks, and the numbers on either side. */
+  get holdsStep(): boolean {
+    return this.pieces.length >= STEP_BLOCKS_MAX + 2;
+  }
 
   number(): number {
     return this.fill(this.#number)[0] as number;

@@ -1,7 +1,7 @@
 /** Counts a replica's records that have a value, and indexes those with a TTL by expiry time. */
 
 import { FLUSH_KEY, FlushMarks } from "../flush-marks.ts";
-import type { ImageReader, ImageWriter } from "../formats/image.ts";
+import type { ImagePart, ImageReader, ImageWriter } from "../formats/image.ts";
 import { ALL_DATABASES, type EvictionScope } from "../keys/databases.ts";
 import { ChunkedArray } from "../store/chunked-array.ts";
 import type { EntryStore } from "../store/entry-store.ts";
@@ -11,7 +11,7 @@ import { RankedSet } from "../store/ranked-set.ts";
 import { CountsSinceFlush } from "./counts-since-flush.ts";
 import { DatabaseCounts } from "./database-counts.ts";
 
-export class LiveKeys {
+export class LiveKeys implements ImagePart {
   /**
    * The expiry times of internal keys. They have their own index, because eviction must not find
    * them.

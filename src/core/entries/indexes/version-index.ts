@@ -12,7 +12,7 @@
  */
 
 import { invariant } from "#base/invariant.ts";
-import type { ImageReader, ImageWriter } from "../formats/image.ts";
+import type { ImagePart, ImageReader, ImageWriter } from "../formats/image.ts";
 
 const BLOCK = 512;
 const FIRST_BLOCK = 16;
@@ -53,7 +53,7 @@ interface Block {
   live: number;
 }
 
-export class VersionIndex {
+export class VersionIndex implements ImagePart {
   /** The blocks in sequence order. No block is empty. */
   readonly #blocks: Block[] = [];
   /** The first sequence of each block. */

@@ -12,14 +12,14 @@
  * records, so a reader must wait for a build instead (optional-indexes.ts).
  */
 import { madeProgress } from "#base/work/progress.ts";
-import type { ImageReader, ImageWriter } from "../formats/image.ts";
+import type { ImagePart, ImageReader, ImageWriter } from "../formats/image.ts";
 import { type BulkIndex, buildInBulk, STEP } from "../store/bulk-sort.ts";
 import type { EntryStore } from "../store/entry-store.ts";
 import { IndexDemand } from "../store/index-demand.ts";
 import { NumberSet } from "../store/number-set.ts";
 import { NUMBER_MAX, VersionIndex } from "./version-index.ts";
 
-export class VersionOrder {
+export class VersionOrder implements ImagePart {
   readonly demand = new IndexDemand();
   readonly #store: EntryStore;
   #index = new VersionIndex();

@@ -2,7 +2,7 @@
  * An array of numbers that grows and shrinks in chunks. An array that doubles its size would copy
  * 100 MB in a single step at ten million keys. Chunks that were never written take no memory.
  */
-import type { ImageReader, ImageWriter } from "../formats/image.ts";
+import type { ImagePart, ImageReader, ImageWriter } from "../formats/image.ts";
 
 const CHUNK_BITS = 12;
 const CHUNK = 1 << CHUNK_BITS;
@@ -11,7 +11,7 @@ const FIRST_CHUNK = 16;
 
 type Chunk = Uint16Array | Int32Array | Float64Array;
 
-export class ChunkedArray {
+export class ChunkedArray implements ImagePart {
   readonly #Chunk: new (
     length: number,
   ) => Chunk;

@@ -27,7 +27,7 @@ import {
 import { sortableAt } from "../collections/sortable.ts";
 import { storedValueIn, valueStartAt } from "../formats/body.ts";
 import type { Entry } from "../formats/entry.ts";
-import type { ImageReader, ImageWriter } from "../formats/image.ts";
+import type { ImagePart, ImageReader, ImageWriter } from "../formats/image.ts";
 import { hasMetadata } from "../formats/value.ts";
 import { type BulkIndex, WORD_BYTES } from "./bulk-sort.ts";
 import type { EntryStore } from "./entry-store.ts";
@@ -51,7 +51,7 @@ const ORPHAN_SAMPLES = 16;
 /** The search target for sorted sets. All indexes share it, because searches are synchronous. */
 const scoreProbe = new ScoreProbe();
 
-export class CollectionIndex {
+export class CollectionIndex implements ImagePart {
   /** Called with the ID of a collection whose key has been deleted or replaced. */
   onReleased: ((id: string) => void) | undefined;
   readonly orphans = new Orphans((id) => this.isOrphan(id));

@@ -7,7 +7,7 @@
  * distributed and however long the node has been running.
  */
 import { DeadlineHeap } from "#base/structures/deadline-heap.ts";
-import type { ImageReader, ImageWriter } from "../formats/image.ts";
+import type { ImagePart, ImageReader, ImageWriter } from "../formats/image.ts";
 import { ChunkedArray } from "./chunked-array.ts";
 
 /**
@@ -16,7 +16,7 @@ import { ChunkedArray } from "./chunked-array.ts";
  */
 const CHILDREN = 4;
 
-export class ExpiryIndex {
+export class ExpiryIndex implements ImagePart {
   /** The heap: expiry times in ms by the group clock, and the record number at each position. */
   readonly #times = new ChunkedArray(Float64Array);
   readonly #records = new ChunkedArray(Int32Array);

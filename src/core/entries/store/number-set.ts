@@ -1,10 +1,10 @@
-import type { ImageReader, ImageWriter } from "../formats/image.ts";
+import type { ImagePart, ImageReader, ImageWriter } from "../formats/image.ts";
 
 /** How many words go into one block of an image. */
 const SAVED_AT_ONCE = 4_096;
 
 /** A set of record numbers, with one bit for each up to the highest. A `Set` is far slower. */
-export class NumberSet {
+export class NumberSet implements ImagePart {
   size = 0;
   #words = new Int32Array(0);
 

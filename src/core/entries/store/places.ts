@@ -7,7 +7,7 @@
  * segment, and its offset combined with the key's length. They are stored in chunks, so that growth
  * never copies a large array.
  */
-import type { ImageReader, ImageWriter } from "../formats/image.ts";
+import type { ImagePart, ImageReader, ImageWriter } from "../formats/image.ts";
 
 /** The base-2 logarithm of how many record numbers one chunk holds. */
 const CHUNK_BITS = 12;
@@ -50,7 +50,7 @@ export interface Place {
   readonly keyLength: number;
 }
 
-export class Places {
+export class Places implements ImagePart {
   readonly #chunks: Int32Array[] = [new Int32Array(FIRST_CHUNK * WORDS)];
   /** Numbers above this are not in use, and not in the free list. */
   #highest = 0;

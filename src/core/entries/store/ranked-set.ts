@@ -2,7 +2,7 @@
  * A set of record numbers that finds the number at any rank, in little more than one bit for each
  * number up to the highest. A change takes constant time, and reads no record.
  */
-import type { ImageReader, ImageWriter } from "../formats/image.ts";
+import type { ImagePart, ImageReader, ImageWriter } from "../formats/image.ts";
 import { ChunkedArray } from "./chunked-array.ts";
 
 /** A word has the bits of 2⁵ numbers, a block has 2⁵ words, and a span has 2⁶ blocks. */
@@ -10,7 +10,7 @@ const WORD_BITS = 5;
 const BLOCK_BITS = 10;
 const SPAN_BITS = 16;
 
-export class RankedSet {
+export class RankedSet implements ImagePart {
   readonly #words = new ChunkedArray(Int32Array);
   /** How many numbers each block and each span has. */
   readonly #blocks = new ChunkedArray(Uint16Array);

@@ -7,7 +7,7 @@
  */
 
 import { createTextBytes, type TextBytes } from "#base/encoding/utf8.ts";
-import type { ImageReader, ImageWriter } from "../formats/image.ts";
+import type { ImagePart, ImageReader, ImageWriter } from "../formats/image.ts";
 import { releaseLargeBuffer, takeLargeBuffer } from "./large-buffers.ts";
 import { ALIGNMENT } from "./places.ts";
 
@@ -39,7 +39,7 @@ export interface Segment {
   live: number;
 }
 
-export class Segments {
+export class Segments implements ImagePart {
   /** Segments by number. Free numbers are undefined. */
   readonly #all: (Segment | undefined)[] = [];
   readonly #freeNumbers: number[] = [];

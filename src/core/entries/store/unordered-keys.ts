@@ -2,7 +2,7 @@
  * The client keys that were left out of the key index, because nothing was reading it. Each takes
  * one bit until a build sorts them in. The store may change between the steps of a build.
  */
-import type { ImageReader, ImageWriter } from "../formats/image.ts";
+import type { ImagePart, ImageReader, ImageWriter } from "../formats/image.ts";
 import { sortedInSteps, type WordOf } from "./bulk-sort.ts";
 import { IndexDemand } from "./index-demand.ts";
 import { NumberSet } from "./number-set.ts";
@@ -16,7 +16,7 @@ interface KeyIndex {
   addSorted(numbers: Int32Array): void;
 }
 
-export class UnorderedKeys {
+export class UnorderedKeys implements ImagePart {
   /** The most keys that may be left out. */
   limit = 0;
   readonly demand = new IndexDemand();

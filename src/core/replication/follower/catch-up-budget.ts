@@ -4,6 +4,7 @@ import { ROW_SPACE } from "../../contracts/interfaces/disk-space.ts";
 import type { Storage } from "../../contracts/interfaces/storage.ts";
 import type { Build } from "../../contracts/protocol/replica-state.ts";
 import type { Medium } from "./changes.ts";
+import { COST_MS } from "./staging-costs.ts";
 
 export interface CatchUpBudget {
   /** Returns where a large snapshot of this size is staged on disk; `none` without a disk. */
@@ -20,11 +21,10 @@ export interface CatchUpBudget {
    * snapshot instead of comparing them.
    */
   readonly divergentBytes: number;
-  /**
-   * How many bytes of a snapshot are staged per turn. A snapshot that is larger than this is also
-   * indexed in bulk.
-   */
-  readonly stagingBytes: number;
+  /** A snapshot that outgrows this size is indexed and staged in bulk, after its last page. */
+  readonly stagedOnArrivalBytes: number;
+  /** How much work on a snapshot one turn may do, as `COST_MS` estimates it. */
+  readonly turnWorkMs: number;
   /** Whether the process is within its memory limit, given that this replica holds `extraBytes`. */
   fits(extraBytes: number): boolean;
   /**
@@ -43,7 +43,8 @@ export const AMPLE_BUDGET: CatchUpBudget = {
   holdsRows: () => true,
   overlayBytes: MIB,
   divergentBytes: 16 * MIB,
-  stagingBytes: MIB / 2,
+  stagedOnArrivalBytes: MIB / 2,
+  turnWorkMs: 16,
   fits: () => true,
   wouldFit: () => true,
 };
@@ -69,8 +70,9 @@ export function budgetOf(options: BudgetOptions): CatchUpBudget {
   };
   if (catchUpBytes !== undefined) {
     const fits = (extraBytes: number) => catchUpFits === true || extraBytes <= catchUpBytes;
-    const sizes = { overlayBytes: catchUpBytes / 4, stagingBytes: catchUpBytes / 4 };
-    return { ...disk, build, ...sizes, divergentBytes: catchUpBytes, fits, wouldFit: fits };
+    const sizes = { overlayBytes: catchUpBytes / 4, stagedOnArrivalBytes: catchUpBytes / 4 };
+    const work = { turnWorkMs: (COST_MS.rowByte * catchUpBytes) / 4 };
+    return { ...disk, build, ...sizes, ...work, divergentBytes: catchUpBytes, fits, wouldFit: fits };
   }
   const wouldFit = (bytes: number, forEach = false) =>
     bytes * (forEach ? options.replicaCount() : 1) <=

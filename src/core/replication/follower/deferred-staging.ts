@@ -12,17 +12,11 @@ import { entrySizeOf } from "../../entries/formats/packed-entry.ts";
 import { ENTRY_BYTES } from "../../entries/indexed-store.ts";
 import type { Replica } from "../../entries/replica.ts";
 import type { Medium, UnstoredChanges } from "./changes.ts";
-
-/** The cost of one indexing step, as the bytes that could be staged in rows in the same time. */
-export const INDEXING_STEP_BYTES = 16 * 1024;
-/** The cost of indexing one entry, in bytes staged in rows. Used only to estimate the time left. */
-const INDEXING_ENTRY_BYTES = 48;
-/** The cost of writing one byte of a block file, relative to staging one byte in rows. */
-export const BLOCK_COST = 1 / 8;
+import { COST_MS } from "./staging-costs.ts";
 
 export class DeferredStaging {
   readonly replica: Replica;
-  #workedBytes = 0;
+  #workedMs = 0;
   #medium: Medium = "none";
   #steps: Iterator<number> | undefined;
 
@@ -44,33 +38,34 @@ export class DeferredStaging {
     this.#steps = this.#staging(changes);
   }
 
+  /** The unit is the time to stage one byte in a row. */
   get progress(): Storing {
     const { size, bytes } = this.replica;
-    const cost = { none: 0, rows: 1, file: BLOCK_COST }[this.#medium];
-    const total = Math.ceil(INDEXING_ENTRY_BYTES * size + cost * bytes);
-    return { done: this.#workedBytes, total };
+    const byteMs = { none: 0, rows: COST_MS.rowByte, file: COST_MS.blockFileByte }[this.#medium];
+    const totalMs = COST_MS.indexedEntry * size + byteMs * bytes;
+    return { done: this.#workedMs / COST_MS.rowByte, total: Math.ceil(totalMs / COST_MS.rowByte) };
   }
 
-  /** Does about `bytesMax` of work, but at least one step. Returns true after the last one. */
-  continue(bytesMax: number): boolean {
-    const endBytes = this.#workedBytes + bytesMax;
-    while (this.#steps !== undefined && this.#workedBytes <= endBytes) {
+  /** Does about `budgetMs` of work, but at least one step. Returns true after the last one. */
+  continue(budgetMs: number): boolean {
+    const endMs = this.#workedMs + budgetMs;
+    while (this.#steps !== undefined && this.#workedMs <= endMs) {
       const step = this.#steps.next();
       if (step.done) return true;
-      this.#workedBytes += step.value;
+      this.#workedMs += step.value;
     }
     return false;
   }
 
-  /** Indexes and stages the replica in steps, and yields the cost of each step. */
+  /** Indexes and stages the replica in steps, and yields the estimated milliseconds of each. */
   *#staging(changes: UnstoredChanges): Generator<number> {
     for (const block of this.replica.indexing({ withBlocks: this.#medium === "file" })) {
       if (block !== undefined) changes.stageBlock(block);
-      yield block === undefined ? INDEXING_STEP_BYTES : BLOCK_COST * block.length;
+      yield block === undefined ? COST_MS.indexingStep : COST_MS.blockFileByte * block.length;
     }
     for (const entry of this.#medium === "rows" ? this.replica.sorted() : []) {
       if (entry !== undefined) changes.stage(entry, "rows");
-      yield ENTRY_BYTES + (entry === undefined ? 0 : entrySizeOf(entry));
+      yield COST_MS.rowByte * (ENTRY_BYTES + (entry === undefined ? 0 : entrySizeOf(entry)));
     }
   }
 }

@@ -292,7 +292,7 @@ export class Follower {
     this.#makeRoom();
     if (
       incoming instanceof IncomingSnapshot &&
-      incoming.replica.bytes > this.#budget.stagingBytes
+      incoming.replica.bytes > this.#budget.stagedOnArrivalBytes
     ) {
       incoming.deferStaging();
     }
@@ -410,7 +410,7 @@ export class Follower {
   /** Does this share of a turn's work on indexing and staging the snapshot. */
   continueSnapshot(share: number): void {
     const snapshot = this.#hasLeader ? this.#snapshot : undefined;
-    const outcome = snapshot?.continue(share * this.#budget.stagingBytes, this.#changes);
+    const outcome = snapshot?.continue(share * this.#budget.turnWorkMs, this.#changes);
     if (snapshot !== undefined && outcome === "invalid") {
       this.bulk.discardImage(snapshot.epoch);
     } else if (snapshot !== undefined && outcome === "done") {

@@ -3,13 +3,7 @@ import type { Build, ImagePiece } from "../../contracts/protocol/replica-state.t
 import { PieceReader } from "../../entries/formats/image.ts";
 import type { Replica } from "../../entries/replica.ts";
 import type { Medium } from "./changes.ts";
-import { BLOCK_COST, INDEXING_STEP_BYTES } from "./deferred-staging.ts";
-
-/**
- * How many pieces must be buffered before a restore step runs. That many suffice, because a step
- * reads at most two blocks and the numbers around them, and no piece splits a block.
- */
-const PIECES_AHEAD = 4;
+import { COST_MS } from "./staging-costs.ts";
 
 export function checksumOf(piece: Omit<ImagePiece, "checksum">, { crc32 }: Build): number {
   return crc32(piece.bytes, crc32(`${piece.upTo} ${piece.index} ${piece.count}`));
@@ -36,7 +30,7 @@ export class IncomingImage {
 
   /** Whether `continue` has work to do. */
   get busy(): boolean {
-    return this.received === this.#count || this.#reader.pieces.length >= PIECES_AHEAD;
+    return this.received === this.#count || this.#reader.holdsStep;
   }
 
   /** Returns false if the piece is damaged, or is not the next one. */
@@ -49,17 +43,14 @@ export class IncomingImage {
     return true;
   }
 
-  /**
-   * Restores more of the image. The call takes about as long as staging `bytesMax` bytes in
-   * database rows would.
-   */
-  continue(bytesMax: number, stage: (block: Uint8Array) => void): "done" | "invalid" | undefined {
+  /** Does about `budgetMs` of work. `stage` takes the blocks of the snapshot's block file. */
+  continue(budgetMs: number, stage: (block: Uint8Array) => void): "done" | "invalid" | undefined {
     try {
-      for (let worked = 0; this.busy && worked <= bytesMax;) {
+      for (let workedMs = 0; this.busy && workedMs <= budgetMs;) {
         const { done, value: block } = this.#steps.next();
         if (done) return this.replica.newest <= this.upTo ? "done" : "invalid";
-        if (block !== undefined) stage(block);
-        worked += block === undefined ? INDEXING_STEP_BYTES / 4 : BLOCK_COST * block.length;
+        if (block) stage(block);
+        workedMs += block ? COST_MS.blockFileByte * block.length : COST_MS.restoreStep;
       }
       return undefined;
     } catch {
@@ -67,6 +58,7 @@ export class IncomingImage {
     }
   }
 
+  /** Yields undefined for each step of the restore, and then the blocks of the block file. */
   *#restoring(): Generator<Uint8Array | undefined> {
     yield* this.replica.restore(this.#reader);
     if (this.medium === "file") yield* this.replica.blocks();

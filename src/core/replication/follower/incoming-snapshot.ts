@@ -104,15 +104,15 @@ export class IncomingSnapshot implements ReceivingState {
     this.unstaged.begin(medium, changes);
   }
 
-  /** Does about `bytes` of work on restoring the image or staging the deferred entries. */
-  continue(bytes: number, changes: UnstoredChanges): "done" | "invalid" | undefined {
+  /** Does about `budgetMs` of work on restoring the image or staging the deferred entries. */
+  continue(budgetMs: number, changes: UnstoredChanges): "done" | "invalid" | undefined {
     const { image } = this;
     if (image === undefined) {
-      if (!this.unstaged?.continue(bytes)) return undefined;
+      if (!this.unstaged?.continue(budgetMs)) return undefined;
       this.unstaged = undefined;
       return "done";
     }
-    const outcome = image.continue(bytes, (block) => changes.stageBlock(block));
+    const outcome = image.continue(budgetMs, (block) => changes.stageBlock(block));
     if (outcome !== "done") return outcome;
     this.image = undefined;
     this.replica = image.replica;

@@ -5,6 +5,7 @@ import type { Entry } from "#core/entries/formats/entry.ts";
 import { Replica } from "#core/entries/replica.ts";
 import { AMPLE_BUDGET, type CatchUpBudget } from "#core/replication/follower/catch-up-budget.ts";
 import { Follower } from "#core/replication/follower/follower.ts";
+import { COST_MS } from "#core/replication/follower/staging-costs.ts";
 
 const ENTRIES: readonly Entry[] = Array.from({ length: 100 }, (_, at) => ({
   key: `k${(at * 37) % 100}`,
@@ -20,7 +21,8 @@ function pagedFollower(stagesOnDisk = true): Follower {
   const budget: CatchUpBudget = {
     ...AMPLE_BUDGET,
     medium: () => (stagesOnDisk ? "rows" : "none"),
-    stagingBytes: 500,
+    stagedOnArrivalBytes: 500,
+    turnWorkMs: 500 * COST_MS.rowByte,
   };
   const follower = new Follower(() => new Replica(), undefined, budget);
   follower.ledBy(1);
