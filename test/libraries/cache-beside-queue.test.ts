@@ -1,6 +1,6 @@
 /** One group as Rails' cache and as Sidekiq's queue, for which Redis needs two servers. */
 import { expect, test } from "bun:test";
-import { dataLimitOf } from "#core/replication/resources/memory.ts";
+import { toDataBytes } from "#core/replication/resources/memory-units.ts";
 import { portOf, redisNodes } from "../redis/nodes.ts";
 import { runKvnode } from "../support/processes/kvnode-process.ts";
 import { findProgram } from "./interpreters.ts";
@@ -21,7 +21,7 @@ test.skipIf(skip)(
     const { leader, follower } = await nodes.pair(settings);
     await nodes.upgraded(leader, follower);
     const urls = [leader, follower].map((node) => `redis://${HOST}:${portOf(node)}`);
-    const roomBytes = String(dataLimitOf(128 * 1024 ** 2));
+    const roomBytes = String(toDataBytes(128 * 1024 ** 2));
     const { code, stdout, stderr } = await runKvnode([...urls, roomBytes], { command });
     expect({ code, stderr }).toEqual({ code: 0, stderr: "" });
     expect(JSON.parse(stdout)).toEqual({

@@ -8,7 +8,8 @@
 import type { Random } from "#base/random.ts";
 import type { Operation } from "#core/contracts/requests/operations.ts";
 import { storedKey } from "#core/entries/keys/databases.ts";
-import { type Memory, marginOf } from "#core/replication/resources/memory.ts";
+import { type Memory } from "#core/replication/resources/memory.ts";
+import { marginDataBytes } from "#core/replication/resources/memory-allowances.ts";
 import { createStream } from "#playground/simulation/draw.ts";
 import { between, chance, pick, untilNextMs } from "./draw.ts";
 import { CACHE_DATABASE, memorySettingsOf } from "./world/memory-limits.ts";
@@ -79,7 +80,7 @@ export class FullMemory {
     const excess = pick(this.#random, EXCESS);
     if (process !== undefined) {
       const { memory } = process.node;
-      const bytes = memory.dataLimitBytes + Math.ceil(excess * marginOf(memory.limitBytes));
+      const bytes = memory.limitDataBytes + Math.ceil(excess * marginDataBytes(memory.limitBytes));
       world.trace.log(
         `${process.name} ${excess < 0 ? "has room" : `is full by ${excess} margins`}`,
       );

@@ -13,7 +13,7 @@ export interface TombstoneSettings {
 }
 
 export interface TombstoneLimitsOptions extends TombstoneSettings {
-  readonly memory: { readonly dataLimitBytes: number };
+  readonly memory: { readonly limitDataBytes: number };
   /** How many replicas share the process. */
   replicaCount(): number;
 }
@@ -92,7 +92,7 @@ export class TombstoneLimits {
     if (tombstoneMaxBytes !== undefined) {
       return tombstoneMaxBytes / replicaCount();
     }
-    const least = Math.min(SMALL_STORE_BYTES, DATA_SHARE * memory.dataLimitBytes);
+    const least = Math.min(SMALL_STORE_BYTES, DATA_SHARE * memory.limitDataBytes);
     return Math.max(least / replicaCount(), DATA_SHARE * (bytes - tombstoneBytes));
   }
 }

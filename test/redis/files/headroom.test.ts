@@ -1,7 +1,7 @@
 /** A switch from Redis leaves at least half of the headroom that Redis had. */
 import { describe, expect, test } from "bun:test";
 import { readdirSync } from "node:fs";
-import { dataLimitOf, limitFor } from "#core/replication/resources/memory.ts";
+import { toDataBytes, toProcessBytes } from "#core/replication/resources/memory-units.ts";
 import { limitsOf } from "#server/redis-server/config/limits.ts";
 import { limitsFor, shortageAt } from "#server/redis-server/files/load-limits.ts";
 import { runShell } from "../../support/processes/beside-files.ts";
@@ -88,7 +88,7 @@ test("a refusal of data that does not fit names a limit with enough headroom", a
 
 test("without maxmemory, the headroom is below the limit of the process", async () => {
   const [directory, flags] = [dumpWith(pages(100, 5 * MIB)), ["--maxmemory-policy", "allkeys-lru"]];
-  const small = { KVNODE_MAX_MEMORY: `${limitFor(12 * MIB)}` };
+  const small = { KVNODE_MAX_MEMORY: `${toProcessBytes(12 * MIB)}` };
   const { message, fitting } = await refusalOf(directory, flags, small);
   expect(message).toContain("headroom below kvnode's limit of 12MiB");
   expect(await keysAfterStart(directory, [...flags, ...fitting], small)).toBe(100);
@@ -100,7 +100,7 @@ test("the named maxmemory is in effect in the named container, and passes exactl
     const { maxmemoryMib, containerMib } = limitsFor(sizes);
     const container = { bytes: containerMib * MIB, source: "the cgroup limit" } as const;
     const { MAX_MEMORY = 0 } = limitsOf({ maxmemory: maxmemoryMib * MIB }, container, []);
-    const node = { limitBytes: dataLimitOf(MAX_MEMORY), persists: true };
+    const node = { limitBytes: toDataBytes(MAX_MEMORY), persists: true };
     expect(shortageAt(sizes, node), `${mib} MiB`).toBeUndefined();
   }
 });

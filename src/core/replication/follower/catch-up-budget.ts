@@ -51,7 +51,7 @@ export const AMPLE_BUDGET: CatchUpBudget = {
 
 /** The fields of GroupOptions that determine the budget. */
 interface BudgetOptions extends Pick<CatchUpBudget, "build"> {
-  readonly memory: Readonly<Record<"roomBytes" | "limitBytes", number>>;
+  readonly memory: Readonly<Record<"roomDataBytes" | "limitBytes", number>>;
   readonly durable: boolean;
   readonly storage: Pick<Storage, "files">;
   readonly catchUpBytes?: number | undefined;
@@ -76,6 +76,6 @@ export function budgetOf(options: BudgetOptions): CatchUpBudget {
   }
   const wouldFit = (bytes: number, forEach = false) =>
     bytes * (forEach ? options.replicaCount() : 1) <=
-    memory.roomBytes + EXCESS_SHARE * memory.limitBytes;
+    memory.roomDataBytes + EXCESS_SHARE * memory.limitBytes;
   return { ...AMPLE_BUDGET, ...disk, build, fits: () => wouldFit(0), wouldFit };
 }

@@ -6,13 +6,13 @@
 import { memorySize, moreMemory, named } from "#base/text/terms.ts";
 import type { PauseMessage } from "../../contracts/protocol/messages.ts";
 import type { Link } from "../../links/network.ts";
-import { marginOf } from "../resources/memory.ts";
+import { marginDataBytes } from "../resources/memory-allowances.ts";
 import type { FollowedLeader } from "./group-follower.ts";
 import type { FollowerHost } from "./host.ts";
 
 /**
  * A report is sent when the free memory has changed by this fraction of the memory limit's margin
- * (`marginOf`).
+ * (`marginDataBytes`).
  */
 const STEP_SHARE = 1 / 4;
 
@@ -20,12 +20,12 @@ export class MemoryReports {
   readonly #state: FollowerHost;
   readonly #stepBytes: number;
   #reportedTo: FollowedLeader | undefined;
-  #roomBytes = 0;
+  #roomDataBytes = 0;
   #pause: { readonly by: FollowedLeader; readonly reason: string } | undefined;
 
   constructor(state: FollowerHost) {
     this.#state = state;
-    this.#stepBytes = STEP_SHARE * marginOf(state.options.memory.limitBytes);
+    this.#stepBytes = STEP_SHARE * marginDataBytes(state.options.memory.limitBytes);
   }
 
   /** Why the leader sends this follower no data, if it has paused replication. */
@@ -42,18 +42,18 @@ export class MemoryReports {
     const { follower, options } = this.#state;
     const { leadership } = follower;
     const { group, memory } = options;
-    const { limited, limitBytes, roomBytes, full } = memory;
+    const { limited, limitBytes, roomDataBytes, full } = memory;
     if (!limited || leadership === undefined) {
       return;
     }
-    const change = Math.abs(roomBytes - this.#roomBytes);
+    const change = Math.abs(roomDataBytes - this.#roomDataBytes);
     const isDue = change >= this.#stepBytes || (isTick && full && change > 0);
-    if (isDue || leadership !== this.#reportedTo || full !== this.#roomBytes <= 0) {
+    if (isDue || leadership !== this.#reportedTo || full !== this.#roomDataBytes <= 0) {
       this.#reportedTo = leadership;
-      this.#roomBytes = roomBytes;
+      this.#roomDataBytes = roomDataBytes;
       const { link, epoch } = leadership;
       const yields = this.#state.assigned !== undefined;
-      const yieldingBytes = yields ? memory.yieldingBytesFor(follower.core.replica) : 0;
+      const yieldingBytes = yields ? memory.yieldingDataBytes(follower.core.replica) : 0;
       const dataBytes = Math.max(0, Math.ceil(memory.dataBytes - yieldingBytes));
       link.send({ type: "memory", group, epoch, limitBytes, dataBytes, replicaBytes });
     }

@@ -13,7 +13,7 @@ import type { ReportUsageMessage, UsageMessage } from "../../contracts/protocol/
 import type { KeyUsage, KeyUse } from "../../entries/indexes/key-usage.ts";
 import type { PeerLinks } from "../../links/peer-links.ts";
 import type { FollowedLeader } from "../follower/group-follower.ts";
-import { overdraftOf } from "../resources/memory.ts";
+import { overdraftDataBytes } from "../resources/memory-allowances.ts";
 import type { GroupState } from "./group-state.ts";
 
 /**
@@ -57,7 +57,7 @@ export class GroupCache implements Evictor {
     const leadership = this.#state.follower.leadership;
     if (leadership && assigned && memory.isCache) memory.evictors.add(this);
     else memory.evictors.delete(this);
-    if (assigned && memory.isCache && memory.full) memory.evictExcess(options.clock.nowMs());
+    if (assigned && memory.isCache && memory.full) memory.evictors.evictExcess(memory, options.clock.nowMs());
     if (leadership && (leadership !== this.#greeted || this.#wantsAll)) this.#report([]);
   }
 
@@ -74,10 +74,10 @@ export class GroupCache implements Evictor {
   }
 
   evictableBytes(enough: number): number {
-    const { roomBytes, limitBytes } = this.#state.options.memory;
+    const { roomDataBytes, limitBytes } = this.#state.options.memory;
     // The primary may be unable to evict these keys. So report none as evictable once this node has
     // used up its overdraft (the memory allowed above the limit).
-    return -roomBytes > overdraftOf(limitBytes) ? 0 : this.#evictable.bytesUpTo(enough);
+    return -roomDataBytes > overdraftDataBytes(limitBytes) ? 0 : this.#evictable.bytesUpTo(enough);
   }
 
   evict(bytes: number, aheadBytes = 0): number {

@@ -436,7 +436,7 @@ export class Group implements Participant {
 
   turnEnded(): void {
     const { leader, follower, options } = this.#state;
-    if (leader !== undefined || !this.#upkeepPace.postpones(follower, options.memory.roomBytes)) {
+    if (leader !== undefined || !this.#upkeepPace.postpones(follower, options.memory.roomDataBytes)) {
       this.#keepUp();
     }
     this.barriers.turnEnded();

@@ -7,13 +7,14 @@
  */
 
 import type { MemoryMessage } from "../../contracts/protocol/messages.ts";
-import { dataLimitOf, marginOf, overdraftOf } from "../resources/memory.ts";
+import { marginDataBytes, overdraftDataBytes } from "../resources/memory-allowances.ts";
+import { toDataBytes } from "../resources/memory-units.ts";
 
 export type MemoryReport = Pick<MemoryMessage, "limitBytes" | "dataBytes" | "replicaBytes">;
 
 /**
  * How far a follower may exceed its memory limit before replication to it pauses, as a multiple of
- * `marginOf`.
+ * `marginDataBytes`.
  * - `growing`: the normal case.
  * - `returning`: higher, so that a follower that has restarted can get back the data that it held.
  * - `needed`: highest, because a follower that the quorum needs must be able to acknowledge
@@ -35,7 +36,7 @@ const LEVEL_SHARE = 1 / 16;
  * (`leaderBytes`). The result is negative if the follower would exceed its limit.
  */
 export function roomAt({ limitBytes, dataBytes, replicaBytes }: MemoryReport, leaderBytes: number) {
-  return dataLimitOf(limitBytes) - (dataBytes - replicaBytes + leaderBytes);
+  return toDataBytes(limitBytes) - (dataBytes - replicaBytes + leaderBytes);
 }
 
 export interface PauseInput {
@@ -62,11 +63,11 @@ export function mustPause(report: MemoryReport, input: PauseInput): boolean {
   }
   const unneeded = learner || refuses ? MARGINS.returning : MARGINS.growing;
   const margins = needed ? MARGINS.needed : unneeded - (paused ? RESUME_MARGINS : 0);
-  const marginBytes = marginOf(report.limitBytes);
+  const marginBytes = marginDataBytes(report.limitBytes);
   // A follower that the quorum needs may use the whole overdraft (the memory allowed above the
   // limit). Pausing it earlier would stop all deletes, and also the queue consumers, whose writes
   // rely on the overdraft.
-  const overdrawnBytes = needed ? overdraftOf(report.limitBytes) + marginBytes : 0;
+  const overdrawnBytes = needed ? overdraftDataBytes(report.limitBytes) + marginBytes : 0;
   const allowedBytes = Math.max(overdrawnBytes, excessBytes + margins * marginBytes);
   return -roomAt(report, leaderBytes) > allowedBytes;
 }

@@ -11,14 +11,9 @@ import { type KvError, refusal } from "#base/errors.ts";
 import { memorySize, named } from "#base/text/terms.ts";
 import type { EvictionPolicy, Evictor, MemoryPressure } from "../../contracts/api/memory.ts";
 import type { EvictionScope } from "../../entries/keys/databases.ts";
-import {
-  dataLimitOf,
-  limitFor,
-  type Memory,
-  marginOf,
-  overdraftOf,
-  reclaimableMaxOf,
-} from "../resources/memory.ts";
+import { type Memory } from "../resources/memory.ts";
+import { marginDataBytes, overdraftDataBytes, reclaimableDataBytesMax } from "../resources/memory-allowances.ts";
+import { toDataBytes, toProcessBytes } from "../resources/memory-units.ts";
 import { type MemoryReport, mustPause, roomAt } from "./follower-room.ts";
 import type { Progress } from "./progress.ts";
 import type { SendingParts } from "./sender.ts";
@@ -51,7 +46,7 @@ interface Reporter {
 interface FullNode {
   readonly name: string;
   readonly limitBytes: number;
-  readonly roomBytes: number;
+  readonly roomDataBytes: number;
 }
 
 export class GroupMemory implements MemoryPressure {
@@ -102,27 +97,27 @@ export class GroupMemory implements MemoryPressure {
 
   get roomBytes(): number {
     this.#parts.host.countMemory();
-    return this.#own.roomBytes;
+    return this.#own.roomDataBytes;
   }
 
   get excessBytes(): number {
-    let { roomBytes } = this;
-    if (!this.#followerTight) return -roomBytes;
+    let roomDataBytes = this.roomBytes;
+    if (!this.#followerTight) return -roomDataBytes;
     for (const reporter of this.#reporters) {
       const matters = this.#evictsForAll && !reporter.paused && this.#isMember(reporter);
       if (!matters && reporter !== this.#neededReporter) continue;
-      roomBytes = Math.min(roomBytes, this.#roomOf(reporter));
+      roomDataBytes = Math.min(roomDataBytes, this.#roomOf(reporter));
     }
-    return -roomBytes;
+    return -roomDataBytes;
   }
 
   get reclaimableBytes(): number {
-    return this.#own.reclaimableBytes;
+    return this.#own.reclaimableDataBytes;
   }
 
   get reclaimableBytesMax(): number {
     const { limitBytes } = this.#neededReporter?.report ?? this.#own;
-    return reclaimableMaxOf(Math.min(limitBytes, this.#own.limitBytes));
+    return reclaimableDataBytesMax(Math.min(limitBytes, this.#own.limitBytes));
   }
 
   /** The memory of this group's tombstones, except those that a slow or absent member lacks. */
@@ -141,15 +136,15 @@ export class GroupMemory implements MemoryPressure {
   }
 
   get valueBytesMax(): number {
-    return this.#own.valueBytesMax;
+    return this.#own.largestValueDataBytes;
   }
 
   fits(bytes: number, overdraftShare: number): boolean {
     // Count the memory again now. It is otherwise counted once per turn, and in one turn scripts
     // can add far more than the allowed overdraft.
     this.#parts.host.countMemory();
-    const fitsAt = ({ roomBytes, limitBytes }: Omit<FullNode, "name">) =>
-      bytes < roomBytes + overdraftShare * overdraftOf(limitBytes);
+    const fitsAt = ({ roomDataBytes, limitBytes }: Omit<FullNode, "name">) =>
+      bytes < roomDataBytes + overdraftShare * overdraftDataBytes(limitBytes);
     return fitsAt(this.#own) && (this.#needed === undefined || fitsAt(this.#needed));
   }
 
@@ -204,7 +199,7 @@ export class GroupMemory implements MemoryPressure {
   }
 
   largerEvictor(): Evictor | undefined {
-    const other = this.#own.isCache ? this.#own.nextEvictor() : undefined;
+    const other = this.#own.isCache ? this.#own.evictors.next() : undefined;
     if (other === undefined || other === this.#evictor || this.#needsOwnKeys) return undefined;
     const ownKeys = this.#evictor?.evictableKeys ?? 0;
     return other.evictableKeys > LARGER_FACTOR * ownKeys ? other : undefined;
@@ -291,7 +286,7 @@ export class GroupMemory implements MemoryPressure {
     const it = this.#neededReporter;
     if (it === undefined) return undefined;
     const { limitBytes } = it.report;
-    return { name: this.#nameOf(it), limitBytes, roomBytes: this.#roomOf(it) };
+    return { name: this.#nameOf(it), limitBytes, roomDataBytes: this.#roomOf(it) };
   }
 
   #reviewFull(): void {
@@ -331,7 +326,7 @@ export class GroupMemory implements MemoryPressure {
     }
     return mustPause(report, {
       leaderBytes: leadership.replica.bytes,
-      excessBytes: isAsLarge ? Math.max(0, -this.#own.roomBytes) : 0,
+      excessBytes: isAsLarge ? Math.max(0, -this.#own.roomDataBytes) : 0,
       learner: progress.learner,
       needed,
       refuses: this.full,
@@ -365,7 +360,7 @@ export class GroupMemory implements MemoryPressure {
 
   /** The MAX_MEMORY with which this follower could catch up. */
   #neededBytes(reporter: Reporter): number {
-    return limitFor(dataLimitOf(reporter.report.limitBytes) - this.#roomOf(reporter));
+    return toProcessBytes(toDataBytes(reporter.report.limitBytes) - this.#roomOf(reporter));
   }
 
   #roomOf({ report }: Reporter): number {
@@ -391,6 +386,6 @@ export class GroupMemory implements MemoryPressure {
   }
 }
 
-function isOverfull({ roomBytes, limitBytes }: Omit<FullNode, "name">): boolean {
-  return -roomBytes > marginOf(limitBytes);
+function isOverfull({ roomDataBytes, limitBytes }: Omit<FullNode, "name">): boolean {
+  return -roomDataBytes > marginDataBytes(limitBytes);
 }

@@ -43,7 +43,7 @@ const AWAITED_SHARE = 1 / 16;
 interface Host {
   readonly settings: { readonly nodeId: string };
   readonly journal: Pick<Journal, "schedule">;
-  readonly memory: Pick<Memory, "dataBytes" | "reclaimableBytes">;
+  readonly memory: Pick<Memory, "dataBytes" | "reclaimableDataBytes">;
   readonly clock: Owner;
 }
 
@@ -108,8 +108,8 @@ export class DiskRoom implements DiskPressure, Participant {
     if (this.#settled === undefined) return true;
     const { use, memoryBytes, atMs } = this.#settled;
     if (clock.nowMs() - atMs > SETTLED_FOR_MS) return true;
-    const { reclaimableBytes } = memory;
-    if (reclaimableBytes > AWAITED_SHARE * reserveFor(usedBytesOf(use))) return true;
+    const { reclaimableDataBytes } = memory;
+    if (reclaimableDataBytes > AWAITED_SHARE * reserveFor(usedBytesOf(use))) return true;
     const freedBytes = ROW_SPACE * Math.max(0, memoryBytes - memory.dataBytes);
     return roomAfter(use, cost, share) + freedBytes >= 0;
   }

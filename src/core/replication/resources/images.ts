@@ -34,7 +34,7 @@ export interface OutgoingImage {
 
 interface ImagesParts {
   readonly clock: ProcessClock;
-  readonly memory: Pick<Memory, "roomBytes">;
+  readonly memory: Pick<Memory, "roomDataBytes">;
   readonly build?: Build | undefined;
   readonly directory: Directory | undefined;
   readonly pieceBytes: number | undefined;
@@ -69,7 +69,7 @@ export class Images {
   placeFor({ imageBytes, hasManualEntries }: Replica): "memory" | Directory | undefined {
     const { memory, directory } = this.#parts;
     if (hasManualEntries) return undefined;
-    if (this.#heldBytes + imageBytes <= memory.roomBytes) return "memory";
+    if (this.#heldBytes + imageBytes <= memory.roomDataBytes) return "memory";
     return directory && 2 * imageBytes <= directory.spareBytes() ? directory : undefined;
   }
 
@@ -129,7 +129,7 @@ export class Images {
         pieces.push(piece);
         this.#heldBytes += piece.length;
       },
-      nextPiece: () => (this.#heldBytes <= this.#parts.memory.roomBytes ? shift() : undefined),
+      nextPiece: () => (this.#heldBytes <= this.#parts.memory.roomDataBytes ? shift() : undefined),
       drop() {
         while (pieces.length > 0) shift();
       },

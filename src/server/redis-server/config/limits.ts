@@ -3,7 +3,7 @@
 import { VALUE_BYTES_MAX } from "#base/encoding/value-bytes.ts";
 import { REDIS_POLICIES } from "#base/keyspace/eviction.ts";
 import { formatBytes, readBytes, roundBytes } from "#base/text/bytes.ts";
-import { dataLimitOf, limitFor } from "#core/replication/resources/memory.ts";
+import { toDataBytes, toProcessBytes } from "#core/replication/resources/memory-units.ts";
 import { SCRIPT_MS_MAX } from "../../config/limits.ts";
 import {
   type AvailableMemory,
@@ -79,12 +79,12 @@ export function valueLimitOf({ MAX_MEMORY = "" }: Variables, available = availab
 }
 
 function memoryFor(dataBytes: number, available: AvailableMemory, notes: string[]): number {
-  const wanted = limitFor(dataBytes);
+  const wanted = toProcessBytes(dataBytes);
   const allowed = defaultOf(available).bytes;
   if (wanted <= allowed) return wanted;
   const needed = containerFor(wanted);
   notes.push(
-    `maxmemory is lowered to ${roundBytes(dataLimitOf(allowed))}, because ${available.source} is ` +
+    `maxmemory is lowered to ${roundBytes(toDataBytes(allowed))}, because ${available.source} is ` +
       `${roundBytes(available.bytes)}: provide ${roundBytes(needed)} to keep it.`,
   );
   return allowed;

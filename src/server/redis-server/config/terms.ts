@@ -4,7 +4,7 @@
 
 import { DATA_FOLDER } from "#base/process/data-names.ts";
 import { RESTORE_BACKUP, type Terms } from "#base/text/terms.ts";
-import { dataLimitOf } from "#core/replication/resources/memory.ts";
+import { toDataBytes } from "#core/replication/resources/memory-units.ts";
 import { availableMemory, defaultOf, hostOf } from "../../config/max-memory.ts";
 import type { Environment } from "../../config/setting.ts";
 import type { SettingName } from "../../config/table.ts";
@@ -45,12 +45,12 @@ export function termsOf(values: Values, env: Environment, available = availableM
   function moreMemory(): string {
     if (!values.maxmemory) return ofProcess;
     // `maxmemory` is capped at a share of the available memory, so raising it may not help.
-    const canGrow = values.maxmemory < dataLimitOf(defaultOf(available).bytes);
+    const canGrow = values.maxmemory < toDataBytes(defaultOf(available).bytes);
     return canGrow ? "raise maxmemory" : `give the ${host} more memory`;
   }
   return {
     nameOf,
-    countedBytes: (bytes) => (countsData() ? dataLimitOf(bytes) : bytes),
+    countedBytes: (bytes) => (countsData() ? toDataBytes(bytes) : bytes),
     moreMemory,
     moreProcessMemory: namesGroup(own) ? moreMemory : () => ofProcess,
     wayBack: () => (namesGroup(own) ? RESTORE_BACKUP : throughRedisFiles(own)),

@@ -2,7 +2,7 @@
 
 import { roundBytes } from "#base/text/bytes.ts";
 import { moreProcessMemory } from "#base/text/terms.ts";
-import { dataLimitOf, limitFor } from "#core/replication/resources/memory.ts";
+import { toDataBytes, toProcessBytes } from "#core/replication/resources/memory-units.ts";
 import { NotAllowed } from "../../config/setting.ts";
 import { IMMUTABLE } from "../../redis/resp/errors.ts";
 import type { Configuration } from "../../redis/session/parts.ts";
@@ -44,7 +44,7 @@ export class LiveConfig implements Configuration {
     const { values, saves, syncs, node } = this.#parts;
     return {
       ...this.#ignored,
-      maxmemory: dataLimitOf(node.memory.limitBytes),
+      maxmemory: toDataBytes(node.memory.limitBytes),
       ...approximatedParameters(values),
       save: showSaveRules(saves.rules),
       rdbcompression: values.rdbcompression === false ? "no" : "yes",
@@ -85,7 +85,7 @@ export class LiveConfig implements Configuration {
   }
 
   #check({ maxmemory = 0, maxclients = 0 }: Changes): void {
-    const bytesMax = dataLimitOf(this.#parts.node.memory.processLimitBytes);
+    const bytesMax = toDataBytes(this.#parts.node.memory.processLimitBytes);
     if (maxmemory > bytesMax) {
       throw new NotAllowed(
         `this node has room for ${roundBytes(bytesMax)} of data; set at most ${bytesMax}, or ` +
@@ -107,7 +107,7 @@ export class LiveConfig implements Configuration {
     const { "maxmemory-policy": policy, "busy-reply-threshold": scriptMs } = changes;
     Object.assign(values, changes);
     if (maxmemory !== undefined) {
-      memory.setLimit(maxmemory === 0 ? memory.processLimitBytes : limitFor(maxmemory));
+      memory.setLimit(maxmemory === 0 ? memory.processLimitBytes : toProcessBytes(maxmemory));
     }
     if (policy !== undefined) memory.setEviction(policy.nearest);
     // Eviction starts asynchronously, so it sees every setting of this CONFIG SET.

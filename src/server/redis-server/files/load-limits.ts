@@ -1,7 +1,7 @@
 /** When a migration from Redis may drop keys, and how much memory and disk it needs. */
 import type { EvictionPolicy } from "#core/contracts/api/memory.ts";
 import { reserveFor } from "#core/contracts/interfaces/disk-space.ts";
-import { limitFor } from "#core/replication/resources/memory.ts";
+import { toProcessBytes } from "#core/replication/resources/memory-units.ts";
 import { containerFor } from "../../config/max-memory.ts";
 import type { DiskSizes } from "../../redis-files/disk-sizes.ts";
 
@@ -68,7 +68,7 @@ export function limitsFor({ dataBytes, estimatedBytes, redisBytes }: SwitchSizes
   const dataBytesMax = dataBytes + ESTIMATE_ERROR * estimatedBytes;
   const bytes = Math.max(2 * dataBytesMax - redisBytes, dataBytes / FULL_SHARE);
   const maxmemoryMib = Math.ceil(bytes / MIB);
-  const containerMib = Math.ceil(containerFor(limitFor(maxmemoryMib * MIB)) / MIB);
+  const containerMib = Math.ceil(containerFor(toProcessBytes(maxmemoryMib * MIB)) / MIB);
   return { maxmemoryMib, containerMib };
 }
 

@@ -2,7 +2,8 @@
 import { InvariantError } from "#base/invariant.ts";
 import type { TimeSlice } from "#base/scheduling/time-slice.ts";
 import type { Proposer } from "#core/contracts/interfaces/proposer.ts";
-import { dataLimitOf, overdraftOf } from "#core/replication/resources/memory.ts";
+import { overdraftDataBytes } from "#core/replication/resources/memory-allowances.ts";
+import { toDataBytes } from "#core/replication/resources/memory-units.ts";
 import { largestValueOf, memoryOf } from "../../redis-files/load-sizes.ts";
 import { contentBytes } from "../../redis-files/parts.ts";
 import {
@@ -62,24 +63,23 @@ export class RecordLoad {
   }
 
   /**
-   * The most data that the process can hold. It includes the overdraft, a margin above MAX_MEMORY,
-   * because the save of a full node can exceed that limit.
+   * The most data that the process can hold. It includes the overdraft, because the save of a full
+   * node can exceed MAX_MEMORY.
    */
   get processBytes(): number {
     const { processLimitBytes } = this.#parts.node.memory;
-    return dataLimitOf(processLimitBytes) + overdraftOf(processLimitBytes);
+    return toDataBytes(processLimitBytes) + overdraftDataBytes(processLimitBytes);
   }
 
   /**
-   * The most bytes of data that a load keeps if it may evict keys. The data may exceed the memory
-   * limit by a margin (the overdraft) if all keys then fit. Otherwise the limit applies without
-   * that margin.
+   * The most bytes of data that a load keeps if it may evict keys. The data may use the overdraft
+   * if all keys then fit. Otherwise it stays within the memory limit.
    */
   get cacheBytes(): number {
     const { node, leader } = this.#parts;
-    const { dataLimitBytes, limitBytes } = node.memory;
-    const mostBytes = dataLimitBytes + overdraftOf(limitBytes);
-    return leader.replica.bytes + this.evictableBytes <= mostBytes ? mostBytes : dataLimitBytes;
+    const { limitDataBytes, limitBytes } = node.memory;
+    const mostBytes = limitDataBytes + overdraftDataBytes(limitBytes);
+    return leader.replica.bytes + this.evictableBytes <= mostBytes ? mostBytes : limitDataBytes;
   }
 
   /**
@@ -89,7 +89,7 @@ export class RecordLoad {
   async writeRequired(records: RecordSteps<unknown>): Promise<void> {
     const { server, node, slice } = this.#parts;
     // As in Redis, a load may exceed `maxmemory`, so raise the limit to that of the process.
-    using _overdraft = node.memory.borrowOverdraft(this.processBytes - node.memory.dataLimitBytes);
+    using _room = node.memory.lendRoom(this.processBytes - node.memory.limitDataBytes);
     for (const record of records) {
       if (slice.over) await slice.next();
       if (record !== undefined) this.contentBytes += contentBytes(record);
@@ -110,7 +110,7 @@ export class RecordLoad {
     const { memory } = node;
     // Lift the memory limit. The sizes are only estimates, and the engine must not refuse a key
     // that is already half written.
-    using _room = memory.borrowOverdraft(memory.processLimitBytes);
+    using _room = memory.lendRoom(memory.processLimitBytes);
     const largeKeys = this.#largeKeys.values();
     let usedBytes = leader.replica.bytes;
     let isKept = false;
@@ -199,7 +199,7 @@ export class RecordLoad {
     }
     garbage.made(GARBAGE * this.#batch.bytes);
     this.#batch = new LoadBatch(leader);
-    this.isOverfull ||= node.memory.roomBytes < 0;
+    this.isOverfull ||= node.memory.roomDataBytes < 0;
   }
 }
 

@@ -91,7 +91,7 @@ async function loadFiles(parts: LoadParts): Promise<Partial<Origin>> {
   // Store the group clock first, because the load's batches compute expiry times from it.
   node.group.leader?.engine.storeClock();
   const slice = loadSlice(stopping);
-  const { eviction, dataLimitBytes: limitBytes } = node.memory;
+  const { eviction, limitDataBytes: limitBytes } = node.memory;
   const isSwitch = source.isFromRedis && !parts.isOwn;
   const evicts = eviction !== "none" && (isSwitch || files.hasMaxMemory === true);
   const records = new RecordLoad({ ...parts, slice, room, evicts });

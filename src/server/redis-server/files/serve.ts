@@ -13,7 +13,7 @@ import type { UnixClockView } from "#core/contracts/interfaces/proposer.ts";
 import { type GroupChange, StorageError } from "#core/contracts/interfaces/storage.ts";
 import type { Clocks } from "#core/engine/wall-clock.ts";
 import { loadAtOnce } from "#core/replication/replica-contents.ts";
-import { overdraftOf } from "#core/replication/resources/memory.ts";
+import { overdraftDataBytes } from "#core/replication/resources/memory-allowances.ts";
 import { checkLinks } from "#core/storage/database/data-directory.ts";
 import type { DeferredSyncs } from "#core/storage/disk/deferral.ts";
 import { lockDirectory } from "#core/storage/disk/directory-lock.ts";
@@ -281,10 +281,10 @@ class NodeWithFiles implements Extension {
 
 /**
  * Starts eviction if the data exceeds the limit, which may have been higher in the last run. As in
- * a load, data within a small margin above the limit (the overdraft) is kept.
+ * a load, data within the overdraft is kept.
  */
 function evictExcess({ node: { memory, group } }: ExtensionParts): void {
-  if (-memory.roomBytes > overdraftOf(memory.limitBytes)) group.memorySettingsChanged();
+  if (-memory.roomDataBytes > overdraftDataBytes(memory.limitBytes)) group.memorySettingsChanged();
 }
 
 /**

@@ -12,7 +12,7 @@ import { formatVersion } from "#core/entries/formats/version.ts";
 import { storedKey } from "#core/entries/keys/databases.ts";
 import { planRepair } from "#core/entries/repair/repair.ts";
 import { ReadView } from "#core/replication/follower/read-view.ts";
-import { limitFor } from "#core/replication/resources/memory.ts";
+import { toProcessBytes } from "#core/replication/resources/memory-units.ts";
 import {
   FLUSH_OPTIONS,
   isSweeping,
@@ -392,7 +392,7 @@ test("the next leader hides the same keys, and completes the sweep", async () =>
 });
 
 test("a group that is far above its limit accepts a mark", async () => {
-  const { group, ask, flush, sweep } = await startGroup(limitFor(100_000));
+  const { group, ask, flush, sweep } = await startGroup(toProcessBytes(100_000));
   await ask(["SET", "large", "x".repeat(1_000_000)]);
   await group.clock.advance(1_000);
   expect((await kvErrorOf(() => ask("SET c 1"))).code).toBe("out_of_memory");

@@ -169,7 +169,7 @@ describe("the image", () => {
   test("is kept on disk by a leader without spare memory", async () => {
     const group = await lagging(LIMITED);
     const { memory } = group.leader.node;
-    memory.add(memory.roomBytes - 1_000);
+    memory.add(memory.roomDataBytes - 1_000);
     await group.stallInImage();
     expect(group.filesOf(group.leader)).toHaveLength(1);
     group.resume(1);
@@ -181,7 +181,7 @@ describe("the image", () => {
     const group = await lagging(LIMITED);
     const { memory } = group.leader.node;
     group.instead = (message) => {
-      if (message.type === "image") memory.add(memory.roomBytes);
+      if (message.type === "image") memory.add(memory.roomDataBytes);
       return [message];
     };
     expect(await rejoin(group)).toEqual({ snapshots: 2, images: 1 });
@@ -454,7 +454,7 @@ describe("a disk without room for a file and its rows", () => {
   test("makes a leader remove the image of a follower that is stuck", async () => {
     const group = await lagging(LIMITED);
     const { memory } = group.leader.node;
-    memory.add(memory.roomBytes - 1_000);
+    memory.add(memory.roomDataBytes - 1_000);
     await group.stallInImage();
     group.storages.spareBytes.set(group.leader.settings.nodeId, 0);
     // This is one tick of the node, which is too short for the link to time out.

@@ -3,7 +3,7 @@ import { describe, expect, test } from "bun:test";
 import type { Writes } from "#core/contracts/interfaces/service.ts";
 import { storedKey } from "#core/entries/keys/databases.ts";
 import type { NodeSettings } from "#core/replication/options.ts";
-import { limitFor } from "#core/replication/resources/memory.ts";
+import { toProcessBytes } from "#core/replication/resources/memory-units.ts";
 import { type Member, MemoryCluster } from "../../../support/in-process/memory-cluster.ts";
 import { MemoryPartitioned } from "../../../support/in-process/memory-partitioned.ts";
 import type { VirtualWorld } from "../../../support/in-process/virtual-world.ts";
@@ -12,7 +12,7 @@ import { FULL_SUITE } from "../../../support/runner/tier.ts";
 
 const VALUE = JSON.stringify("v".repeat(9_900));
 const ROOM = 200;
-const CACHE = { maxMemoryBytes: limitFor(ROOM * 10_000), eviction: "lru" } as const;
+const CACHE = { maxMemoryBytes: toProcessBytes(ROOM * 10_000), eviction: "lru" } as const;
 const CONFINED = { ...CACHE, evictionDatabases: [1] };
 
 function names(prefix: string, count: number, database = 1): string[] {
@@ -103,7 +103,7 @@ describe("a group", () => {
   });
 
   test("keeps few tombstones and all hot keys, however fast small keys arrive", async () => {
-    const group = await groupOf({ ...CACHE, maxMemoryBytes: limitFor(200_000) });
+    const group = await groupOf({ ...CACHE, maxMemoryBytes: toProcessBytes(200_000) });
     const { service, node } = group.leader;
     const keys = [...hot, ...names("page", 6_000)];
     const puts = keys.map((key) => ({ do: "put", key, value: "1" }) as const);

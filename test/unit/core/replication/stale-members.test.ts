@@ -2,7 +2,7 @@
 import { describe, expect, test } from "bun:test";
 import type { Logger } from "#base/logging/log.ts";
 import type { NodeSettings } from "#core/replication/options.ts";
-import { limitFor } from "#core/replication/resources/memory.ts";
+import { toProcessBytes } from "#core/replication/resources/memory-units.ts";
 import { keptStorages } from "../../../support/in-process/kept-storages.ts";
 import { type Member, MemoryCluster } from "../../../support/in-process/memory-cluster.ts";
 import { deleteAt, putAt } from "../../../support/in-process/writes.ts";
@@ -101,7 +101,7 @@ describe("tombstones for an absent member", () => {
 describe("a member that returns", () => {
   /** The nodes have room for 45 keys. The 40 that the absent member has are replaced by others. */
   async function replaceAllKeys(settings: Partial<NodeSettings>) {
-    const group = await startGroup({ maxMemoryBytes: limitFor(4_500_000), ...settings });
+    const group = await startGroup({ maxMemoryBytes: toProcessBytes(4_500_000), ...settings });
     await group.put("old", 40);
     group.away.stop();
     await group.remove("old", 40);

@@ -4,7 +4,7 @@ import { describe, expect, spyOn, test } from "bun:test";
 import { refusal } from "#base/errors.ts";
 import { UNSTOPPABLE } from "#base/scheduling/time-slice.ts";
 import type { Writes } from "#core/contracts/interfaces/service.ts";
-import { limitFor } from "#core/replication/resources/memory.ts";
+import { toProcessBytes } from "#core/replication/resources/memory-units.ts";
 import { kvErrorOf } from "../../../support/checks/kv-error.ts";
 import { MemoryCluster } from "../../../support/in-process/memory-cluster.ts";
 import { startPartitioned } from "../../../support/in-process/memory-partitioned.ts";
@@ -113,7 +113,7 @@ describe("a prefix delete in a group", () => {
   });
 
   test("works when memory is full, and watchers see each key go", async () => {
-    const { cluster, service } = await groupWith(1_500, limitFor(50_000));
+    const { cluster, service } = await groupWith(1_500, toProcessBytes(50_000));
     await cluster.clock.runUntil(() => false, 1_000);
     expect((await kvErrorOf(() => putAt(service, "more", "1"))).code).toBe("out_of_memory");
     const watch = service.watch({ prefix: "p/", after: undefined });

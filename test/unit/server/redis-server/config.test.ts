@@ -3,7 +3,7 @@ import { describe, expect, test } from "bun:test";
 import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { useTerms } from "#base/text/terms.ts";
-import { dataLimitOf } from "#core/replication/resources/memory.ts";
+import { toDataBytes } from "#core/replication/resources/memory-units.ts";
 import { type Environment, SettingError } from "#server/config/setting.ts";
 import { ALIASES, HARMLESS, HONORED, UNSAFE } from "#server/redis-server/config/directives.ts";
 import { WARNED } from "#server/redis-server/config/ignored.ts";
@@ -375,7 +375,7 @@ describe("the environment", () => {
 test("maxmemory is the room for data, unless the container is too small", () => {
   const roomIn = (bytes: number, notes: string[] = []) => {
     const available = { bytes, source: "the cgroup limit" } as const;
-    return dataLimitOf(limitsOf({ maxmemory: 200 * MIB }, available, notes).MAX_MEMORY ?? 0);
+    return toDataBytes(limitsOf({ maxmemory: 200 * MIB }, available, notes).MAX_MEMORY ?? 0);
   };
   const notes: string[] = [];
   expect(roomIn(256 * MIB, notes)).toBeLessThan(50 * MIB);

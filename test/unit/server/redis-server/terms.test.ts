@@ -4,7 +4,8 @@ import { silentLogger } from "#base/logging/log.ts";
 import { RecentEvents } from "#base/logging/recent-events.ts";
 import { moreProcessMemory, named, useTerms, wayBack } from "#base/text/terms.ts";
 import { checkValueBytes } from "#core/contracts/requests/transaction.ts";
-import { limitFor, Memory } from "#core/replication/resources/memory.ts";
+import { Memory } from "#core/replication/resources/memory.ts";
+import { toProcessBytes } from "#core/replication/resources/memory-units.ts";
 import type { Environment } from "#server/config/setting.ts";
 import { readConfig } from "#server/redis-server/config/read.ts";
 import { parseArguments } from "#server/redis-server/config/syntax.ts";
@@ -40,7 +41,7 @@ test.each([
   ["", { KVNODE_MAX_MEMORY: "252MiB" }, "of 252MiB; delete keys or raise KVNODE_MAX_MEMORY."],
 ])("a full node with %j and %j advises what would make room", (args, env, advice) => {
   using _terms = configured(args, env);
-  const maxMemoryBytes = limitFor(100 * MIB);
+  const maxMemoryBytes = toProcessBytes(100 * MIB);
   const settings = { maxMemoryBytes, eviction: "none", evictionDatabases: undefined } as const;
   expect(new Memory(settings, silentLogger).refuse("a").message).toEndWith(advice);
 });

@@ -11,7 +11,7 @@ function mediumOn(spareBytes: number, replicas: number, adopted: number[] = []) 
   for (const [group, bytes] of adopted.entries()) {
     storage.adopted.set(group, { group, bytes, name: `${group + 1}`, checksum: 0 });
   }
-  const memory = { roomBytes: 0, limitBytes: 0 };
+  const memory = { roomDataBytes: 0, limitBytes: 0 };
   return budgetOf({ memory, storage, durable: true, replicaCount: () => replicas }).medium(100);
 }
 

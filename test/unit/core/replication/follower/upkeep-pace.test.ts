@@ -1,7 +1,7 @@
 /** A follower that stores the entries of many turns together, on a virtual clock. */
 import { expect, test } from "bun:test";
 import { BUSY_TURNS, POSTPONED_BYTES_MAX } from "#core/replication/follower/upkeep-pace.ts";
-import { limitFor } from "#core/replication/resources/memory.ts";
+import { toProcessBytes } from "#core/replication/resources/memory-units.ts";
 import { type Member, MemoryCluster } from "../../../../support/in-process/memory-cluster.ts";
 
 const TICK_MS = 500;
@@ -10,7 +10,7 @@ const MEBIBYTE = 1024 * 1024;
 async function startBusyGroup(roomBytes: number) {
   const group = new MemoryCluster({ followers: 1, writeQuorum: 1 });
   const follower = group.followers[0] as Member;
-  Object.assign(follower.settings, { maxMemoryBytes: limitFor(roomBytes) });
+  Object.assign(follower.settings, { maxMemoryBytes: toProcessBytes(roomBytes) });
   await group.start();
   const { node, service } = follower;
   async function write(key: string, value = "1") {

@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import type { WatchEvent } from "#core/contracts/requests/watch.ts";
 import type { Interpreter } from "#core/engine/interpreter.ts";
-import { limitFor } from "#core/replication/resources/memory.ts";
+import { toProcessBytes } from "#core/replication/resources/memory-units.ts";
 import { Snapshot } from "#server/redis-files/snapshot.ts";
 import { heldAfter } from "../../../../support/checks/held-after.ts";
 import { kvErrorOf } from "../../../../support/checks/kv-error.ts";
@@ -11,7 +11,7 @@ import { FlushingGroup } from "../../engine/flushing-group.ts";
 
 const newStorages = keptStorages();
 /** About 1,500 keys fit, and those with a TTL are evicted in the order of their TTLs. */
-const CACHE = { maxMemoryBytes: limitFor(150_000), eviction: "expiring" } as const;
+const CACHE = { maxMemoryBytes: toProcessBytes(150_000), eviction: "expiring" } as const;
 
 async function startFull() {
   const storages = newStorages();

@@ -93,7 +93,7 @@ test("a transaction that several clients share is not counted as a refused write
 test("data that is deleted right after the commit before a pass is worth another", async () => {
   const { group, disk } = await startWith({ freeBytes: RESERVE_BYTES });
   const { clock, settings } = group.leader.node;
-  const memory = { dataBytes: DATA_BYTES, reclaimableBytes: 0 };
+  const memory = { dataBytes: DATA_BYTES, reclaimableDataBytes: 0 };
   const space = { measure: () => disk.use, *settling() {} };
   const host = { clock, settings, memory, journal: { schedule() {} } };
   const room = new DiskRoom(space, host, silentLogger);

@@ -31,13 +31,13 @@ class SlowClock extends VirtualClock {
 function setUp(place: (typeof PLACES)[number]) {
   const path = newDirectory();
   writeFileSync(join(path, "kvnode.db"), "");
-  const room = { memory: { roomBytes: 0 }, disk: { roomBytes: 0 } };
-  room[place].roomBytes = 4 * replica.imageBytes;
-  const directory = { ...blockDirectory(path), spareBytes: () => room.disk.roomBytes };
+  const room = { memory: { roomDataBytes: 0 }, disk: { roomDataBytes: 0 } };
+  room[place].roomDataBytes = 4 * replica.imageBytes;
+  const directory = { ...blockDirectory(path), spareBytes: () => room.disk.roomDataBytes };
   const [clock, build] = [new SlowClock(), { id: "1", crc32 }];
   const images = new Images({ clock, memory: room.memory, build, directory, pieceBytes: 1_000 });
   function expectNothingHeld(): void {
-    room.memory.roomBytes = replica.imageBytes;
+    room.memory.roomDataBytes = replica.imageBytes;
     expect([images.placeFor(replica), directory.list()]).toEqual(["memory", []]);
   }
   const take = () => images.take(replica, false) as OutgoingImage;
@@ -58,7 +58,7 @@ test("an image on disk has the pieces of one in memory", () => {
 
 test("images share the spare memory", () => {
   const { take, room } = setUp("memory");
-  room.roomBytes = 1.5 * replica.imageBytes;
+  room.roomDataBytes = 1.5 * replica.imageBytes;
   const first = take();
   expect(take()).toBeUndefined();
   first.drop();
@@ -69,7 +69,7 @@ test.each([...PLACES])("%s: an image ends when writes need its room", (place) =>
   const { take, room, expectNothingHeld } = setUp(place);
   const image = take();
   expect(image.nextPiece()).toBeDefined();
-  room.roomBytes = 0;
+  room.roomDataBytes = 0;
   expect([image.nextPiece(), take()]).toEqual([undefined, undefined]);
   image.drop();
   expectNothingHeld();

@@ -4,7 +4,8 @@ import { KvError } from "#base/errors.ts";
 import type { Logger } from "#base/logging/log.ts";
 import type { Writes } from "#core/contracts/interfaces/service.ts";
 import { transactionOf } from "#core/contracts/requests/transaction.ts";
-import { limitFor, type MemorySettings } from "#core/replication/resources/memory.ts";
+import { type MemorySettings } from "#core/replication/resources/memory.ts";
+import { toProcessBytes } from "#core/replication/resources/memory-units.ts";
 import { kvErrorOf } from "../../../../support/checks/kv-error.ts";
 import { type KeptStorages, keptStorages } from "../../../../support/in-process/kept-storages.ts";
 import { MemoryCluster } from "../../../../support/in-process/memory-cluster.ts";
@@ -19,7 +20,7 @@ const newStorages = keptStorages();
 
 /** The settings of a node with room for about this many keys. */
 function roomFor(keys: number, eviction: "none" | "expiring" = "none"): MemorySettings {
-  return { maxMemoryBytes: limitFor(keys * 10_000), eviction, evictionDatabases: undefined };
+  return { maxMemoryBytes: toProcessBytes(keys * 10_000), eviction, evictionDatabases: undefined };
 }
 
 /** Writes `k{from}` to `k{to - 1}`, and returns the refusals. */

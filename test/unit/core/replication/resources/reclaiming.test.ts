@@ -7,7 +7,8 @@ import { REMEMBERED_MS_MIN } from "#core/engine/once/retention.ts";
 import { PacedWrites } from "#core/engine/paced-writes.ts";
 import { storedKey } from "#core/entries/keys/databases.ts";
 import type { NodeSettings } from "#core/replication/options.ts";
-import { limitFor, overdraftOf } from "#core/replication/resources/memory.ts";
+import { overdraftDataBytes } from "#core/replication/resources/memory-allowances.ts";
+import { toProcessBytes } from "#core/replication/resources/memory-units.ts";
 import { FLUSH_OPTIONS } from "#server/redis/commands/keys/flush-call.ts";
 import { callBy } from "#server/redis/commands/toolkit/plans.ts";
 import { createInterpreter } from "#server/redis/interpreter/interpreter.ts";
@@ -32,7 +33,7 @@ const SESSION = { server, protocol: 2, database: 0, token: undefined } as const;
 /** Sizes are in these units. Writes wait once about 90 of them are above the limit. */
 const UNIT = "v".repeat(50_000);
 const ROOM = 130;
-const MAX_MEMORY = limitFor(ROOM * UNIT.length);
+const MAX_MEMORY = toProcessBytes(ROOM * UNIT.length);
 const SESSIONS = times(10, (index) => storedKey(1, `session${index}`));
 const MEMBERS = times(110, (index) => `m${index}`);
 
@@ -113,8 +114,8 @@ describe.each(["none", "lru"] as const)("with EVICTION=%s", (eviction) => {
     await DELETIONS[name]?.(group);
     await group.fill(MEMBERS.length);
     expect(group.memory().status).toMatchObject({ evictedKeys: 0, refusedWrites: 0 });
-    const overdraftBytes = overdraftOf(MAX_MEMORY);
-    const peakBytesMax = limitFor(group.memory().dataLimitBytes + overdraftBytes / 2 + UNIT.length);
+    const overdraftBytes = overdraftDataBytes(MAX_MEMORY);
+    const peakBytesMax = toProcessBytes(group.memory().limitDataBytes + overdraftBytes / 2 + UNIT.length);
     expect(group.memory().peakBytes).toBeLessThan(peakBytesMax);
   });
 });
@@ -157,7 +158,7 @@ test("a limit that is lowered during a flush evicts nothing for the flushed memb
   const held = [holdReclaiming(), ...holdCleanup()];
   await flushWithMark();
   await pause(1_000);
-  memory().setLimit(limitFor(2 * SESSIONS.length * UNIT.length));
+  memory().setLimit(toProcessBytes(2 * SESSIONS.length * UNIT.length));
   group.leader.node.group.memorySettingsChanged();
   for (const hold of held) {
     hold.mockRestore();
@@ -184,7 +185,7 @@ test("a cache returns to its limit after the eviction of a large collection", as
   expect(memory().evictedKeys).toBe(1);
   await fill(ROOM, "later");
   await pause(2_000);
-  expect(Math.abs(memory().roomBytes)).toBeLessThan(2 * UNIT.length);
+  expect(Math.abs(memory().roomDataBytes)).toBeLessThan(2 * UNIT.length);
 });
 
 test("tombstones count while a member lacks them", async () => {
@@ -205,7 +206,7 @@ test("a new leader finds the memory of collections deleted before its start", as
   await group.outcome(group.follower(0).service.promote({ force: false }));
   await pause(2_000);
   await fill(50);
-  expect(memory().reclaimableBytes).toBeWithin(100 * UNIT.length, 120 * UNIT.length);
+  expect(memory().reclaimableDataBytes).toBeWithin(100 * UNIT.length, 120 * UNIT.length);
 });
 
 describe.each(["none", "lru"] as const)("in a cluster with EVICTION=%s", (eviction) => {
