@@ -8,7 +8,7 @@
 import type { Random } from "#base/random.ts";
 import type { Operation } from "#core/contracts/requests/operations.ts";
 import { storedKey } from "#core/entries/keys/databases.ts";
-import { type Memory } from "#core/replication/resources/memory.ts";
+import type { Memory } from "#core/replication/resources/memory.ts";
 import { marginDataBytes } from "#core/replication/resources/memory-allowances.ts";
 import { createStream } from "#playground/simulation/draw.ts";
 import { between, chance, pick, untilNextMs } from "./draw.ts";

@@ -5,8 +5,8 @@
  */
 
 import { dirname } from "node:path";
-import { FLUSHES_DRIVE, syncDirectory, syncInBackground } from "#base/files/drive.ts";
-import { hasCode, NO_ROOM, tolerating, UNREADABLE } from "#base/tolerate.ts";
+import { FLUSHES_DRIVE } from "#base/files/drive.ts";
+import { NO_ROOM, tolerating, UNREADABLE } from "#base/tolerate.ts";
 import type { DiskSpace, DiskUse } from "../contracts/interfaces/disk-space.ts";
 import {
   type Compacting,
@@ -22,6 +22,7 @@ import { removeImage, replaceDatabase } from "./database/data-directory.ts";
 import { closeUnchanged, type DirectoryOptions, openDatabase } from "./database/database.ts";
 import { applyToTables, toLogged } from "./database/group-changes.ts";
 import { MilestoneFile } from "./database/milestone-file.ts";
+import { Milestones } from "./database/milestones.ts";
 import { Reconnecting } from "./database/reconnecting.ts";
 import { Sides } from "./database/sides.ts";
 import { Tables } from "./database/tables.ts";
@@ -32,15 +33,13 @@ import type { DirectoryLock } from "./disk/directory-lock.ts";
 import {
   DamagedRow,
   DiskFull,
-  despiteFailingDisk,
   isDamage,
   RECOVERY_ADVICE,
-  throwIfBug,
   toStorageError,
 } from "./disk/disk-error.ts";
+import { Failures } from "./disk/failures.ts";
 import { FilesInUse } from "./disk/files-in-use.ts";
 import { removeTornFlag } from "./disk/torn-flag.ts";
-import type { Milestone } from "./formats/milestone.ts";
 import { recordFromJson } from "./formats/record-json.ts";
 import { spanBytesFor } from "./log/log-sizing.ts";
 import { LoggedCommits } from "./log/logged-commits.ts";
@@ -61,6 +60,8 @@ export interface DiskStorage
   extends Required<Omit<RowStorage, "files" | "space" | "fileCheckpoints">> {
   readonly fileCheckpoints: FileCheckpoints | undefined;
   readonly space: DiskSpace;
+  readonly failures: Pick<Failures, "note">;
+  readonly milestones: Pick<Milestones, "pass" | "passAtOnce">;
   /** The controls for deferring syncs. Undefined if the storage has no commit log, as on macOS. */
   readonly deferred: DeferredSyncs | undefined;
   /**
@@ -84,15 +85,6 @@ export interface DiskStorage
    * has found a loss, the storage writes nothing until another one finds none.
    */
   findLoss(): FilesLost | undefined;
-  /** Makes the next commit throw this error of the disk, which the caller can't report. */
-  noteFailure(error: unknown): void;
-  /**
-   * Makes every earlier hard-link copy fail to start, as a clean stop does. The directory
-   * changes before the call returns. If the disk fails, the next commit throws.
-   */
-  passMilestone(): Promise<void>;
-  /** Like `passMilestone`, for a caller that syncs the directory anyway. `sync` always runs. */
-  passMilestoneAtOnce(sync: () => void): void;
   /**
    * Closes the database, and then calls `whileLocked` before it unlocks the directory, unless files
    * are lost. `isIntact` is true if no damage was found and every step of closing succeeded.
@@ -127,7 +119,7 @@ interface NodeTables {
   readonly transactions: Transactions;
   readonly sides: Sides;
   readonly tables: Tables;
-  readonly milestones: MilestoneFile;
+  readonly milestoneFile: MilestoneFile;
 }
 
 export class SqliteStorage implements DiskStorage {
@@ -138,20 +130,17 @@ export class SqliteStorage implements DiskStorage {
     measure: () => this.#measure(),
     settling: () => this.#settling(),
   };
+  readonly failures: Failures;
+  readonly milestones: Milestones;
   readonly #opened: Opened;
   readonly #filesInUse = new FilesInUse();
   readonly #connection: Reconnecting<NodeTables>;
   readonly #logged: LoggedCommits;
   readonly #compaction: Compaction;
-  /** A milestone whose name is durable, until the database has recorded it. */
-  #dueMilestone: Milestone | undefined;
   #closed = false;
   #hasCommitted = false;
   /** Whether the last commit has found the disk full. */
   #isFull = false;
-  #damage: unknown;
-  /** A failure between commits, as of a background sync, until a commit has thrown it. */
-  #unreported: unknown;
   /**
    * The connection in which `writeRows` has written rows that are not synced yet. Its failure would
    * lose them, because the log does not have them.
@@ -166,6 +155,14 @@ export class SqliteStorage implements DiskStorage {
     const { maxMemoryBytes, processBytes = maxMemoryBytes, isSingle } = options;
     const { spanBytesMax = FLUSHES_DRIVE ? 0 : spanBytesFor(maxMemoryBytes, isSingle) } = options;
     this.#opened = opened;
+    this.failures = new Failures(databasePath, this.#filesInUse, options.logger);
+    this.milestones = new Milestones({
+      directory: dirname(databasePath),
+      failures: this.failures,
+      connected: () => this.#connected(),
+      healthyTables: () => (this.#logged.failed ? undefined : this.#connection.current?.tables),
+      ownsDirectory: () => !this.#closed && !this.findLoss(),
+    });
     const deferral: Deferral = {
       isOn: () => this.deferred?.isOn === true,
       syncEnded: (failure) => this.#syncEnded(failure),
@@ -178,7 +175,7 @@ export class SqliteStorage implements DiskStorage {
       this.#filesInUse.close();
       throw error;
     }
-    this.#aside(() => removeImage(databasePath));
+    this.failures.noting(() => removeImage(databasePath));
     const fileSpanBytesMax = options.spanBytesMax ?? spanBytesFor(processBytes, isSingle);
     const logOptions = { databasePath, spanBytesMax, fileSpanBytesMax, ...shared };
     this.#logged = new LoggedCommits(this.#connection.get(), logOptions);
@@ -233,13 +230,11 @@ export class SqliteStorage implements DiskStorage {
   }
 
   commit(changes: readonly GroupChange[]): void {
+    const { path } = this.#opened;
     try {
-      if (this.#damage) throw this.#damage;
-      const unreported = this.#unreported;
-      this.#unreported = undefined;
-      if (unreported) throw unreported;
+      this.failures.throwIfAny();
       const connected = this.#writable();
-      if (!this.#hasCommitted) tolerating(NO_ROOM, () => connected.milestones.create());
+      if (!this.#hasCommitted) tolerating(NO_ROOM, () => connected.milestoneFile.create());
       for (const { group, adopt, forgotten } of changes) {
         const removed = adopt ? Number.POSITIVE_INFINITY : forgotten?.length;
         if (removed) this.#removed.set(group, removed + (this.#removed.get(group) ?? 0));
@@ -247,7 +242,7 @@ export class SqliteStorage implements DiskStorage {
       const logged = toLogged(changes, connected.sides);
       const isUrgent = changes.some(({ urgent }) => urgent);
       if (logged === undefined && lacksRoomToStage(changes, this.space)) {
-        throw nearlyFull(this.#opened.path);
+        throw nearlyFull(path);
       }
       // After the disk was full, restart the log so that this commit can be appended to it. Writing
       // the commit to the tables would need more space: up to a page of the WAL for each row.
@@ -256,11 +251,11 @@ export class SqliteStorage implements DiskStorage {
         this.#commitToTables(connected, changes);
       }
       if (this.#logged.isCheckpointDue) this.#wake();
-      if (!this.#hasCommitted) this.#aside(() => removeTornFlag(dirname(this.#opened.path)));
+      if (!this.#hasCommitted) this.failures.noting(() => removeTornFlag(dirname(path)));
       this.#hasCommitted = true;
       this.#isFull = false;
     } catch (thrown) {
-      const error = toStorageError(thrown, this.#opened.path);
+      const error = toStorageError(thrown, path);
       this.#isFull = error instanceof DiskFull;
       throw error instanceof DiskFull ? withNeededRoom(error, changes, this.space) : error;
     }
@@ -270,74 +265,13 @@ export class SqliteStorage implements DiskStorage {
     return this.#filesInUse.check();
   }
 
-  noteFailure(error: unknown): void {
-    this.#unreported ??= error;
-  }
-
   /** Undefined while the database is closed, as after a reconnect has failed. */
   #measure(): DiskUse | undefined {
     const connected = this.#connection.current;
     if (connected === undefined || this.#closed) return undefined;
     this.#logged.switchTables(connected);
     // `findLoss` reports a directory that can't be read.
-    return this.#aside(() => tolerating(UNREADABLE, () => this.#logged.measure()));
-  }
-
-  /** Runs a step that must not throw. If the disk fails, the next commit reports that. */
-  #aside<T>(step: () => T): T | undefined {
-    return despiteFailingDisk(step, (error) => this.noteFailure(error));
-  }
-
-  async passMilestone(): Promise<void> {
-    const milestone = this.#advanceMilestone();
-    if (milestone === undefined) return;
-    try {
-      await syncInBackground(dirname(this.#opened.path));
-      this.#dueMilestone = milestone;
-      if (!this.#closed && !this.findLoss()) this.#recordMilestone();
-    } catch (error) {
-      throwIfBug(error);
-      if (!hasCode(error, NO_ROOM)) this.noteFailure(error);
-    }
-  }
-
-  passMilestoneAtOnce(sync: () => void): void {
-    const milestone = this.#advanceMilestone();
-    sync();
-    if (milestone === undefined) return;
-    this.#dueMilestone = milestone;
-    this.#aside(() => this.#recordMilestone());
-  }
-
-  #advanceMilestone(): Milestone | undefined {
-    if (this.#closed || this.findLoss()) return undefined;
-    return this.#aside(() => tolerating(NO_ROOM, () => this.#connected().milestones.advance()));
-  }
-
-  /** Puts the transaction off while it would have to wait for a sync on another thread. */
-  #recordMilestone(): void {
-    const milestone = this.#dueMilestone;
-    const tables = this.#connection.current?.tables;
-    if (!milestone || !tables || this.#logged.failed || tables.transactions.awaitsSync) return;
-    this.#dueMilestone = undefined;
-    // The syncs of two milestones may end in either order.
-    if (milestone.count <= (tables.milestone?.count ?? 0)) return;
-    const record = () =>
-      tables.transaction(() => tables.putMilestone(milestone), { synced: false });
-    tolerating(NO_ROOM, record);
-  }
-
-  #passLastMilestone(): void {
-    const { milestones, transactions } = this.#connected();
-    this.#dueMilestone = tolerating(NO_ROOM, () => milestones.advance());
-    syncDirectory(dirname(this.#opened.path));
-    transactions.settle();
-    this.#recordMilestone();
-  }
-
-  /** Whether background work must not run. */
-  get #isHalted(): boolean {
-    return this.#damage !== undefined || this.#filesInUse.loss !== undefined;
+    return this.failures.noting(() => tolerating(UNREADABLE, () => this.#logged.measure()));
   }
 
   onCheckpointDue(wake: () => void): void {
@@ -362,19 +296,19 @@ export class SqliteStorage implements DiskStorage {
 
   #syncEnded(failure: unknown): void {
     if (this.#closed) return;
-    this.#unreported ??= failure;
+    this.failures.note(failure);
     // Advance the checkpoint before `onSyncEnded` releases the waiting writers. Otherwise the log's
     // current span would grow with each sync.
-    if (this.#connection.current && !this.#isHalted) {
-      this.#quietly(() => this.#recordMilestone());
-      this.#quietly(() => this.#logged.afterSync());
+    if (this.#connection.current && !this.failures.haltsWork) {
+      this.failures.logging(() => this.milestones.recordDue());
+      this.failures.logging(() => this.#logged.afterSync());
     }
     this.#wake();
     this.deferred?.onSyncEnded(toStorageError(failure, this.#opened.path) as Error | undefined);
   }
 
   checkpointAhead(): boolean {
-    if (this.#isHalted) return false;
+    if (this.failures.haltsWork) return false;
     try {
       this.#connected();
       this.#logged.checkpointAhead();
@@ -456,7 +390,7 @@ export class SqliteStorage implements DiskStorage {
       }
     } catch (error) {
       const isCorrupt = error instanceof StorageError && error.damage === "corrupt";
-      if (isCorrupt || isDamage(error)) this.#damage = error;
+      if (isCorrupt || isDamage(error)) this.failures.damage = error;
       throw toStorageError(error, this.#opened.path);
     }
   }
@@ -476,7 +410,7 @@ export class SqliteStorage implements DiskStorage {
 
   *compacting(liveBytes: number | undefined): Compacting {
     // Never compact a damaged file, because a rewrite would hide that rows are missing.
-    if (this.#isHalted) return undefined;
+    if (this.failures.haltsWork) return undefined;
     try {
       // Recover from an earlier disk failure here, because an idle node has no commit that would.
       this.#recovered();
@@ -487,7 +421,7 @@ export class SqliteStorage implements DiskStorage {
   }
 
   *#settling(): Generator<undefined> {
-    if (this.#isHalted) return;
+    if (this.failures.haltsWork) return;
     try {
       this.#recovered();
       yield* this.#compaction.settling();
@@ -515,36 +449,19 @@ export class SqliteStorage implements DiskStorage {
     try {
       const isLost = this.findLoss() !== undefined;
       const succeeded = [
-        this.#quietly(() => this.#connection.get().tables.mirror?.cancel()),
-        this.#quietly(() => this.#connected()),
-        this.#quietly(() =>
+        this.failures.logging(() => this.#connection.get().tables.mirror?.cancel()),
+        this.failures.logging(() => this.#connected()),
+        this.failures.logging(() =>
           this.#connection.current ? this.#logged.close() : this.#logged.leave(),
         ),
-        isLost || !this.#hasCommitted || this.#quietly(() => this.#passLastMilestone()),
-        this.#quietly(() => this.#connection.current?.transactions.endRun()),
-        this.#quietly(() => this.#connection.close()),
+        isLost || !this.#hasCommitted || this.failures.logging(() => this.milestones.passLast()),
+        this.failures.logging(() => this.#connection.current?.transactions.endRun()),
+        this.failures.logging(() => this.#connection.close()),
       ];
-      if (!isLost) whileLocked?.(!this.#damage && !succeeded.includes(false));
+      if (!isLost) whileLocked?.(!this.failures.damage && !succeeded.includes(false));
     } finally {
       this.#filesInUse.close();
       this.#opened.lock.release();
-    }
-  }
-
-  /** Only logs a disk error, because the next commit or start repeats the work from the log. */
-  #quietly(end: () => void): boolean {
-    try {
-      end();
-      return true;
-    } catch (error) {
-      const { path, options } = this.#opened;
-      const known = toStorageError(error, path);
-      if (!(known instanceof StorageError)) throw error;
-      // Lost files have their own report, and may look like damage.
-      if (!this.#filesInUse.loss) {
-        options.logger?.warn("storage.uncompacted", { reason: known.message });
-      }
-      return false;
     }
   }
 
@@ -621,9 +538,9 @@ function connect(
     const sides = new Sides(database, tables, before?.sides);
     if (before) tables.transactions.takeOverFrom(before.transactions);
     else sides.checkEntries();
-    const milestones =
-      before?.milestones ?? new MilestoneFile(dirname(path), tables.milestone, RECOVERY_ADVICE);
-    return { sides, tables, milestones, transactions: tables.transactions };
+    const milestoneFile =
+      before?.milestoneFile ?? new MilestoneFile(dirname(path), tables.milestone, RECOVERY_ADVICE);
+    return { sides, tables, milestoneFile, transactions: tables.transactions };
   } catch (error) {
     closeUnchanged(database);
     shared.filesInUse.release(walOf(path));

@@ -72,12 +72,7 @@ export interface NodeStorage
     Partial<
       Pick<
         DiskStorage,
-        | "onCheckpointDue"
-        | "checkpointAhead"
-        | "awaitsSync"
-        | "deferred"
-        | "passMilestone"
-        | "passMilestoneAtOnce"
+        "onCheckpointDue" | "checkpointAhead" | "awaitsSync" | "deferred" | "milestones"
       >
     > {
   /** Verifies the data that a start from a memory image did not load. Throws StorageError. */
@@ -117,8 +112,7 @@ export async function loadStorage(options: LoadOptions): Promise<NodeStorage> {
     onCheckpointDue: (wake) => storage.onCheckpointDue(wake),
     checkpointAhead: () => storage.checkpointAhead(),
     awaitsSync: () => storage.awaitsSync(),
-    passMilestone: () => storage.passMilestone(),
-    passMilestoneAtOnce: (sync) => storage.passMilestoneAtOnce(sync),
+    milestones: storage.milestones,
     deferred: storage.deferred,
     verifying: () => image.verifying(storage, files),
     close: (replicas) =>

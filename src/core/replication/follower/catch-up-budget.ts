@@ -72,7 +72,15 @@ export function budgetOf(options: BudgetOptions): CatchUpBudget {
     const fits = (extraBytes: number) => catchUpFits === true || extraBytes <= catchUpBytes;
     const sizes = { overlayBytes: catchUpBytes / 4, stagedOnArrivalBytes: catchUpBytes / 4 };
     const work = { turnWorkMs: (COST_MS.rowByte * catchUpBytes) / 4 };
-    return { ...disk, build, ...sizes, ...work, divergentBytes: catchUpBytes, fits, wouldFit: fits };
+    return {
+      ...disk,
+      build,
+      ...sizes,
+      ...work,
+      divergentBytes: catchUpBytes,
+      fits,
+      wouldFit: fits,
+    };
   }
   const wouldFit = (bytes: number, forEach = false) =>
     bytes * (forEach ? options.replicaCount() : 1) <=

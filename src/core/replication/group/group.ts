@@ -436,7 +436,10 @@ export class Group implements Participant {
 
   turnEnded(): void {
     const { leader, follower, options } = this.#state;
-    if (leader !== undefined || !this.#upkeepPace.postpones(follower, options.memory.roomDataBytes)) {
+    if (
+      leader !== undefined ||
+      !this.#upkeepPace.postpones(follower, options.memory.roomDataBytes)
+    ) {
       this.#keepUp();
     }
     this.barriers.turnEnded();

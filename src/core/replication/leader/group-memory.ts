@@ -11,8 +11,12 @@ import { type KvError, refusal } from "#base/errors.ts";
 import { memorySize, named } from "#base/text/terms.ts";
 import type { EvictionPolicy, Evictor, MemoryPressure } from "../../contracts/api/memory.ts";
 import type { EvictionScope } from "../../entries/keys/databases.ts";
-import { type Memory } from "../resources/memory.ts";
-import { marginDataBytes, overdraftDataBytes, reclaimableDataBytesMax } from "../resources/memory-allowances.ts";
+import type { Memory } from "../resources/memory.ts";
+import {
+  marginDataBytes,
+  overdraftDataBytes,
+  reclaimableDataBytesMax,
+} from "../resources/memory-allowances.ts";
 import { toDataBytes, toProcessBytes } from "../resources/memory-units.ts";
 import { type MemoryReport, mustPause, roomAt } from "./follower-room.ts";
 import type { Progress } from "./progress.ts";

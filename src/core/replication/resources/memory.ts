@@ -105,7 +105,8 @@ export class Memory {
     this.eviction = eviction;
     this.scope = { ...this.scope, needsTtl: eviction !== "lru" };
     this.evictsByUse = eviction === "lru" || eviction === "expiring-lru";
-    this.isCache = this.evictsByUse || (eviction !== "none" && this.evictionDatabases !== undefined);
+    this.isCache =
+      this.evictsByUse || (eviction !== "none" && this.evictionDatabases !== undefined);
   }
 
   /** The size of all replicas, including those that are being built. */
@@ -208,10 +209,16 @@ export class Memory {
     const replicas = this.isCache ? this.replicas() : [];
     const samples = Math.ceil(SIZE_SAMPLES / replicas.length);
     this.#cacheDataBytes = 0;
-    for (const it of replicas) this.#cacheDataBytes += it.evictable(this.scope).estimateBytes(samples);
+    for (const it of replicas)
+      this.#cacheDataBytes += it.evictable(this.scope).estimateBytes(samples);
     const isNormal = this.isCache && this.refusedWrites === this.#refusedAtTick;
     this.#refusedAtTick = this.refusedWrites;
-    if (this.full && !this.#warned && !isNormal && this.reclaimableDataBytes <= -this.roomDataBytes) {
+    if (
+      this.full &&
+      !this.#warned &&
+      !isNormal &&
+      this.reclaimableDataBytes <= -this.roomDataBytes
+    ) {
       this.#warned = true;
       this.#logger.warn("memory.full", { reason: whyFull(this) });
     } else if (this.#warned && this.roomDataBytes > marginDataBytes(this.limitBytes)) {

@@ -24,7 +24,7 @@ interface Owner {
   /** While it reports a loss, no file is changed: the directory may be another one. */
   findLoss(): FilesLost | undefined;
   /** Takes the disk errors of the methods that must not throw. */
-  noteFailure(error: unknown): void;
+  readonly failures: { note(error: unknown): void };
 }
 
 export function blockDirectory(directory: string, owner?: Owner): Directory {
@@ -35,7 +35,7 @@ export function blockDirectory(directory: string, owner?: Owner): Directory {
 
   function fail(error: unknown): void {
     if (owner === undefined) throw toStorageError(error, databasePath);
-    owner.noteFailure(error);
+    owner.failures.note(error);
   }
 
   function damaged(name: string): StorageError {

@@ -196,8 +196,9 @@ class NodeWithFiles implements Extension {
     this.#staging.target = storage;
     this.#deferred = storage.deferred;
     ledger.checkFiles = () => storage.checkFiles?.();
-    ledger.passMilestone = () => storage.passMilestone?.();
-    if (storage.passMilestoneAtOnce) ledger.passMilestoneAtOnce = storage.passMilestoneAtOnce;
+    const { milestones } = storage;
+    ledger.passMilestone = () => milestones?.pass();
+    if (milestones) ledger.passMilestoneAtOnce = (sync) => milestones.passAtOnce(sync);
     const commit = (changes: readonly GroupChange[]) => {
       if (this.#saves?.hasJoinedGroup) {
         this.#saves.wroteInGroup();

@@ -202,7 +202,7 @@ test.if(hasLog())(
       storage.commit([{ group: 0, entries, record }, levelChange(7)]);
     };
     // Put the milestone's page before the rows, because it would show the later stop by itself.
-    await storage.passMilestone();
+    await storage.milestones.pass();
     overwrite(1_500, 2);
     compact(storage);
     overwrite(1, 3);

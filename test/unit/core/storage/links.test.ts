@@ -64,7 +64,7 @@ describe.if(hasLog())("a hard-link copy", () => {
       const linked = linkedCopyOf(directory);
       storage.commit([changeOf(entriesOf("bad", 3), 2)]);
       if (step === "stop") storage.close();
-      else await storage.passMilestone();
+      else await storage.milestones.pass();
       let restored = copyOf(linked);
       if (step === "rewrite") {
         // The new file is not shared, but must keep the count.
@@ -155,7 +155,7 @@ describe.if(hasLog())("a milestone", () => {
     const { storage, model, commit } = openModeled(directory);
     commit(changeOf(entriesOf("a", 3)));
     const before = milestonesIn(directory);
-    const passing = storage.passMilestone();
+    const passing = storage.milestones.pass();
     const [killed, cut] = [copyOf(directory), copyOf(directory)];
     fs.renameSync(join(cut, `${milestonesIn(cut)}`), join(cut, `${before}`));
     await passing;
@@ -172,7 +172,7 @@ describe.if(hasLog())("a milestone", () => {
     const list = spyOn(fs, "readdirSync").mockImplementation(() => {
       throw Object.assign(new Error("too many files"), { code: "EMFILE", syscall: "scandir" });
     });
-    storage.passMilestoneAtOnce(() => syncDirectory(directory));
+    storage.milestones.passAtOnce(() => syncDirectory(directory));
     list.mockRestore();
     commit(changeOf(entriesOf("b", 3), 2));
     expect(milestonesIn(directory)).not.toEqual(before);

@@ -4,7 +4,7 @@ import { KvError } from "#base/errors.ts";
 import type { Logger } from "#base/logging/log.ts";
 import type { Writes } from "#core/contracts/interfaces/service.ts";
 import { transactionOf } from "#core/contracts/requests/transaction.ts";
-import { type MemorySettings } from "#core/replication/resources/memory.ts";
+import type { MemorySettings } from "#core/replication/resources/memory.ts";
 import { toProcessBytes } from "#core/replication/resources/memory-units.ts";
 import { kvErrorOf } from "../../../../support/checks/kv-error.ts";
 import { type KeptStorages, keptStorages } from "../../../../support/in-process/kept-storages.ts";

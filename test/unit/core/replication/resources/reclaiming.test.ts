@@ -115,7 +115,9 @@ describe.each(["none", "lru"] as const)("with EVICTION=%s", (eviction) => {
     await group.fill(MEMBERS.length);
     expect(group.memory().status).toMatchObject({ evictedKeys: 0, refusedWrites: 0 });
     const overdraftBytes = overdraftDataBytes(MAX_MEMORY);
-    const peakBytesMax = toProcessBytes(group.memory().limitDataBytes + overdraftBytes / 2 + UNIT.length);
+    const peakBytesMax = toProcessBytes(
+      group.memory().limitDataBytes + overdraftBytes / 2 + UNIT.length,
+    );
     expect(group.memory().peakBytes).toBeLessThan(peakBytesMax);
   });
 });
