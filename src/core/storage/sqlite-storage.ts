@@ -56,42 +56,6 @@ import {
 /** How many bytes of rows one step of `verifying` reads, in a few tenths of a millisecond. */
 const VERIFIED_BYTES = 16 * 1024;
 
-export interface DiskStorage
-  extends Required<Omit<RowStorage, "files" | "space" | "fileCheckpoints">> {
-  readonly fileCheckpoints: FileCheckpoints | undefined;
-  readonly space: DiskSpace;
-  readonly failures: Pick<Failures, "note">;
-  readonly milestones: Pick<Milestones, "pass" | "passAtOnce">;
-  /** The controls for deferring syncs. Undefined if the storage has no commit log, as on macOS. */
-  readonly deferred: DeferredSyncs | undefined;
-  /**
-   * Verifies the rows of a group that had this many entries at startup, and yields the bytes read
-   * in each step. Commits may run between steps. Throws StorageError. Once damage has been found,
-   * every commit throws too. `file` has the steps that verify the group's block file.
-   */
-  verifying(group: number, entries: number, file?: Iterable<number>): Generator<number>;
-  /**
-   * Calls `wake` after each background sync, and after a commit that leaves work for
-   * `checkpointAhead`.
-   */
-  onCheckpointDue(wake: () => void): void;
-  /**
-   * Runs a short step of the log's checkpoint, so that no commit has to. Returns whether another
-   * step is due. May throw StorageError, but no data is lost in that case.
-   */
-  checkpointAhead(): boolean;
-  /**
-   * Checks whether the database, its WAL and the commit log are still in place. After a check that
-   * has found a loss, the storage writes nothing until another one finds none.
-   */
-  findLoss(): FilesLost | undefined;
-  /**
-   * Closes the database, and then calls `whileLocked` before it unlocks the directory, unless files
-   * are lost. `isIntact` is true if no damage was found and every step of closing succeeded.
-   */
-  close(whileLocked?: (isIntact: boolean) => void): void;
-}
-
 export interface SqliteOptions extends DirectoryOptions {
   /** The size at which a span of the log is full, for tests. 0 disables the log. */
   readonly spanBytesMax?: number;
@@ -122,8 +86,9 @@ interface NodeTables {
   readonly milestoneFile: MilestoneFile;
 }
 
-export class SqliteStorage implements DiskStorage {
+export class SqliteStorage implements RowStorage {
   readonly durable = true;
+  /** The controls for deferring syncs. Undefined if the storage has no commit log, as on macOS. */
   readonly deferred: DeferredSyncs | undefined;
   readonly fileCheckpoints: FileCheckpoints | undefined;
   readonly space: DiskSpace = {
@@ -261,6 +226,10 @@ export class SqliteStorage implements DiskStorage {
     }
   }
 
+  /**
+   * Checks whether the database, its WAL and the commit log are still in place. After a check that
+   * has found a loss, the storage writes nothing until another one finds none.
+   */
   findLoss(): FilesLost | undefined {
     return this.#filesInUse.check();
   }
@@ -274,6 +243,10 @@ export class SqliteStorage implements DiskStorage {
     return this.failures.noting(() => tolerating(UNREADABLE, () => this.#logged.measure()));
   }
 
+  /**
+   * Calls `wake` after each background sync, and after a commit that leaves work for
+   * `checkpointAhead`.
+   */
   onCheckpointDue(wake: () => void): void {
     this.#wake = wake;
   }
@@ -307,6 +280,10 @@ export class SqliteStorage implements DiskStorage {
     this.deferred?.onSyncEnded(toStorageError(failure, this.#opened.path) as Error | undefined);
   }
 
+  /**
+   * Runs a short step of the log's checkpoint, so that no commit has to. Returns whether another
+   * step is due. May throw StorageError, but no data is lost in that case.
+   */
   checkpointAhead(): boolean {
     if (this.failures.haltsWork) return false;
     try {
@@ -375,6 +352,11 @@ export class SqliteStorage implements DiskStorage {
     }
   }
 
+  /**
+   * Verifies the rows of a group that had this many entries at startup, and yields the bytes read
+   * in each step. Commits may run between steps. Throws StorageError. Once damage has been found,
+   * every commit throws too. `file` has the steps that verify the group's block file.
+   */
   *verifying(group: number, entries: number, file: Iterable<number> = []): Generator<number> {
     try {
       yield* file;
@@ -443,6 +425,10 @@ export class SqliteStorage implements DiskStorage {
     this.#logged.continueWith(this.#connection.get());
   }
 
+  /**
+   * Closes the database, and then calls `whileLocked` before it unlocks the directory, unless files
+   * are lost. `isIntact` is true if no damage was found and every step of closing succeeded.
+   */
   close(whileLocked?: (isIntact: boolean) => void): void {
     if (this.#closed) return;
     this.#closed = true;

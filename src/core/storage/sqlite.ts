@@ -4,7 +4,7 @@ import { runAtOnce } from "#base/scheduling/time-slice.ts";
 import { openDataDirectory } from "./database/data-directory.ts";
 import { toOpeningError } from "./disk/disk-error.ts";
 import { type MigrationOptions, migrating } from "./migrations/node-file.ts";
-import { type DiskStorage, type SqliteOptions, SqliteStorage } from "./sqlite-storage.ts";
+import { type SqliteOptions, SqliteStorage } from "./sqlite-storage.ts";
 import { passesCheck } from "./startup/check-thread.ts";
 import { unsharing } from "./startup/hard-links.ts";
 import { removeLeftovers } from "./startup/leftovers.ts";
@@ -17,7 +17,7 @@ type Options = SqliteOptions & MigrationOptions;
  * what to do if the directory is locked, or if its file is damaged, foreign or too new. It never
  * replaces such a file with an empty one.
  */
-export function openSqliteStorage({ directory, nodeId, ...options }: Options): DiskStorage {
+export function openSqliteStorage({ directory, nodeId, ...options }: Options): SqliteStorage {
   const { lock, path } = openDataDirectory(directory, nodeId, { makeRoom: removeLeftovers });
   let storage: SqliteStorage | undefined;
   try {
@@ -52,7 +52,7 @@ export interface Opening {
 export async function openSqliteStorageInSteps(
   { directory, nodeId, ...options }: Options,
   opening: Opening,
-): Promise<DiskStorage> {
+): Promise<SqliteStorage> {
   const { lock, path } = openDataDirectory(directory, nodeId, { makeRoom: removeLeftovers });
   let storage: SqliteStorage | undefined;
   try {

@@ -23,7 +23,7 @@ import { uncheckedFile } from "#core/storage/disk/files-in-use.ts";
 import { createMemoryStorage } from "#core/storage/memory.ts";
 import type { MigrationOptions } from "#core/storage/migrations/node-file.ts";
 import { openSqliteStorage, openSqliteStorageInSteps } from "#core/storage/sqlite.ts";
-import type { DiskStorage } from "#core/storage/sqlite-storage.ts";
+import type { SqliteStorage } from "#core/storage/sqlite-storage.ts";
 import { FileGuard } from "./file-guard.ts";
 import type { LoadProgress } from "./loading-port.ts";
 import { RestartImage } from "./restart-image.ts";
@@ -71,7 +71,7 @@ export interface NodeStorage
   extends Storage,
     Partial<
       Pick<
-        DiskStorage,
+        SqliteStorage,
         "onCheckpointDue" | "checkpointAhead" | "awaitsSync" | "deferred" | "milestones"
       >
     > {
@@ -98,7 +98,7 @@ export async function loadStorage(options: LoadOptions): Promise<NodeStorage> {
   const bytes = storedBytes(directory);
   const image = new RestartImage(directory, maxMemoryBytes, logger);
   const serving = (
-    storage: DiskStorage,
+    storage: SqliteStorage,
     { files, guard } = withFiles(storage, directory, options),
   ): NodeStorage => ({
     durable: true,
@@ -185,7 +185,7 @@ function needsImage(directory: string, replicas: Map<number, Replica>): boolean 
 }
 
 /** Adds the block files to the database, and guards all of them against a removal. */
-function withFiles(rows: DiskStorage, directory: string, options: LoadOptions) {
+function withFiles(rows: SqliteStorage, directory: string, options: LoadOptions) {
   const { adviceOnLoss, logger, savedCopies } = options;
   const files = new StorageWithFiles(rows, blockDirectory(directory, rows), { savedCopies });
   function findLostBlockFile(): FilesLost | undefined {

@@ -14,7 +14,7 @@ import { imagePathOf } from "#core/storage/database/data-directory.ts";
 import { toStorageError } from "#core/storage/disk/disk-error.ts";
 import { type ImageContext, readImage, writeImage } from "#core/storage/image/image-file.ts";
 import { NoImage } from "#core/storage/image/image-stream.ts";
-import type { DiskStorage } from "#core/storage/sqlite-storage.ts";
+import type { SqliteStorage } from "#core/storage/sqlite-storage.ts";
 import { buildId } from "./build-id.ts";
 
 /**
@@ -68,7 +68,7 @@ export class RestartImage {
    * Verifies the database rows and the block files, which a start from the image does not load.
    * Does nothing once the verification has succeeded.
    */
-  *verifying(storage: DiskStorage, files: BlockFiles): Generator<number> {
+  *verifying(storage: SqliteStorage, files: BlockFiles): Generator<number> {
     if (this.#unverifiedStarts === 0) return;
     for (const [group, entries] of this.#unverified) {
       yield* storage.verifying(group, entries, verifyingFile(files, group));

@@ -70,17 +70,10 @@ export function budgetOf(options: BudgetOptions): CatchUpBudget {
   };
   if (catchUpBytes !== undefined) {
     const fits = (extraBytes: number) => catchUpFits === true || extraBytes <= catchUpBytes;
-    const sizes = { overlayBytes: catchUpBytes / 4, stagedOnArrivalBytes: catchUpBytes / 4 };
-    const work = { turnWorkMs: (COST_MS.rowByte * catchUpBytes) / 4 };
-    return {
-      ...disk,
-      build,
-      ...sizes,
-      ...work,
-      divergentBytes: catchUpBytes,
-      fits,
-      wouldFit: fits,
-    };
+    const quarter = catchUpBytes / 4;
+    const sizes = { overlayBytes: quarter, stagedOnArrivalBytes: quarter };
+    const limits = { divergentBytes: catchUpBytes, turnWorkMs: COST_MS.rowByte * quarter };
+    return { ...disk, build, ...sizes, ...limits, fits, wouldFit: fits };
   }
   const wouldFit = (bytes: number, forEach = false) =>
     bytes * (forEach ? options.replicaCount() : 1) <=

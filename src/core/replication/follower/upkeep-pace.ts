@@ -26,13 +26,13 @@ export class UpkeepPace {
   }
 
   /** Called at the end of each turn. */
-  postpones({ leadership, core }: GroupFollower, roomBytes: number): boolean {
+  postpones({ leadership, core }: GroupFollower, roomDataBytes: number): boolean {
     if (leadership === undefined) return false;
     if (++this.#turns > BUSY_TURNS) this.#isBusy = true;
     const { receivedBytes } = leadership.link;
     // The difference is negative on a new link.
     const isLittle = Math.abs(receivedBytes - this.#doneAtBytes) < POSTPONED_BYTES_MAX;
-    if (this.#isBusy && isLittle && roomBytes > ROOM_BYTES_MIN && !core.catchingUp) return true;
+    if (this.#isBusy && isLittle && roomDataBytes > ROOM_BYTES_MIN && !core.catchingUp) return true;
     this.#doneAtBytes = receivedBytes;
     return false;
   }

@@ -57,8 +57,9 @@ export class GroupCache implements Evictor {
     const leadership = this.#state.follower.leadership;
     if (leadership && assigned && memory.isCache) memory.evictors.add(this);
     else memory.evictors.delete(this);
-    if (assigned && memory.isCache && memory.full)
+    if (assigned && memory.isCache && memory.full) {
       memory.evictors.evictExcess(memory, options.clock.nowMs());
+    }
     if (leadership && (leadership !== this.#greeted || this.#wantsAll)) this.#report([]);
   }
 

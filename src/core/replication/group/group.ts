@@ -436,12 +436,8 @@ export class Group implements Participant {
 
   turnEnded(): void {
     const { leader, follower, options } = this.#state;
-    if (
-      leader !== undefined ||
-      !this.#upkeepPace.postpones(follower, options.memory.roomDataBytes)
-    ) {
-      this.#keepUp();
-    }
+    const { memory } = options;
+    if (leader || !this.#upkeepPace.postpones(follower, memory.roomDataBytes)) this.#keepUp();
     this.barriers.turnEnded();
   }
 

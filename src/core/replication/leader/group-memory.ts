@@ -13,7 +13,7 @@ import type { EvictionPolicy, Evictor, MemoryPressure } from "../../contracts/ap
 import type { EvictionScope } from "../../entries/keys/databases.ts";
 import type { Memory } from "../resources/memory.ts";
 import {
-  marginDataBytes,
+  isOverfull,
   overdraftDataBytes,
   reclaimableDataBytesMax,
 } from "../resources/memory-allowances.ts";
@@ -388,8 +388,4 @@ export class GroupMemory implements MemoryPressure {
     const peer = this.#peer(index);
     return peer?.peer?.node ?? peer?.address ?? "";
   }
-}
-
-function isOverfull({ roomDataBytes, limitBytes }: Omit<FullNode, "name">): boolean {
-  return -roomDataBytes > marginDataBytes(limitBytes);
 }

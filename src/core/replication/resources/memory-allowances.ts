@@ -6,6 +6,10 @@ export function marginDataBytes(limitBytes: number): number {
   return toDataBytes(limitBytes) / 16;
 }
 
+export function isOverfull(node: { limitBytes: number; roomDataBytes: number }): boolean {
+  return -node.roomDataBytes > marginDataBytes(node.limitBytes);
+}
+
 /**
  * The *overdraft* lets a queue's consumers write on a full node. It ends at 1.1 times the limit,
  * because the rest up to 1.25 times is left for running requests.

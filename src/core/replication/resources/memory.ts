@@ -1,6 +1,6 @@
 /**
- * Tracks a process's memory against MAX_MEMORY, across all its replicas. Names that end in
- * `dataBytes` are in data bytes, and other sizes in process bytes; see memory-units.ts.
+ * Tracks a process's memory against MAX_MEMORY, across all its replicas. A name with
+ * `dataBytes` counts data bytes, and any other size process bytes; see memory-units.ts.
  *
  * Decisions use an estimate from the live entries, never the resident memory. Resident memory falls
  * long after a delete, so a full node would stay full, and it would make the simulator
@@ -15,7 +15,7 @@ import { COUNTED_BYTES_MIN } from "../../entries/counted-bytes.ts";
 import { ALL_DATABASES, type EvictionScope } from "../../entries/keys/databases.ts";
 import type { Replica } from "../../entries/replica.ts";
 import { Evictors } from "./evictors.ts";
-import { marginDataBytes, reclaimableDataBytesMax } from "./memory-allowances.ts";
+import { isOverfull, marginDataBytes, reclaimableDataBytesMax } from "./memory-allowances.ts";
 import { limitsDiffer, outOfMemory, whyFull } from "./memory-messages.ts";
 import { toDataBytes, toProcessBytes } from "./memory-units.ts";
 
@@ -169,11 +169,10 @@ export class Memory {
    * because the worker can free them in time: its cache, and deleted data in other partitions.
    */
   yieldingDataBytes(replica: Replica): number {
-    const isOverfull = -this.roomDataBytes > marginDataBytes(this.limitBytes);
     let deleted = 0;
     for (const other of this.replicas()) if (other !== replica) deleted += other.deletedBytes;
     deleted = Math.min(deleted, reclaimableDataBytesMax(this.limitBytes));
-    return (isOverfull ? 0 : this.#cacheDataBytes) + deleted;
+    return (isOverfull(this) ? 0 : this.#cacheDataBytes) + deleted;
   }
 
   heard(address: string, databases: readonly number[]): void {
@@ -209,16 +208,13 @@ export class Memory {
     const replicas = this.isCache ? this.replicas() : [];
     const samples = Math.ceil(SIZE_SAMPLES / replicas.length);
     this.#cacheDataBytes = 0;
-    for (const it of replicas)
-      this.#cacheDataBytes += it.evictable(this.scope).estimateBytes(samples);
+    for (const replica of replicas) {
+      this.#cacheDataBytes += replica.evictable(this.scope).estimateBytes(samples);
+    }
     const isNormal = this.isCache && this.refusedWrites === this.#refusedAtTick;
     this.#refusedAtTick = this.refusedWrites;
-    if (
-      this.full &&
-      !this.#warned &&
-      !isNormal &&
-      this.reclaimableDataBytes <= -this.roomDataBytes
-    ) {
+    const isNews = this.full && !this.#warned && !isNormal;
+    if (isNews && this.reclaimableDataBytes <= -this.roomDataBytes) {
       this.#warned = true;
       this.#logger.warn("memory.full", { reason: whyFull(this) });
     } else if (this.#warned && this.roomDataBytes > marginDataBytes(this.limitBytes)) {

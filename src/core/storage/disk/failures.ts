@@ -10,9 +10,9 @@ export class Failures {
   #unreported: unknown;
   readonly #path: string;
   readonly #filesInUse: FilesInUse;
-  readonly #logger: Logger | undefined;
+  readonly #logger: Pick<Logger, "warn"> | undefined;
 
-  constructor(databasePath: string, filesInUse: FilesInUse, logger: Logger | undefined) {
+  constructor(databasePath: string, filesInUse: FilesInUse, logger?: Pick<Logger, "warn">) {
     this.#path = databasePath;
     this.#filesInUse = filesInUse;
     this.#logger = logger;

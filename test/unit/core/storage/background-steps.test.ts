@@ -3,7 +3,7 @@ import { afterEach, beforeEach, expect, type Mock, spyOn, test } from "bun:test"
 import { levelChange } from "#core/contracts/interfaces/storage.ts";
 import { EntryTable } from "#core/storage/database/entry-table.ts";
 import { walBytes } from "#core/storage/database/wal.ts";
-import type { DiskStorage } from "#core/storage/sqlite-storage.ts";
+import type { SqliteStorage } from "#core/storage/sqlite-storage.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../../support/runner/temporary-directory.ts";
 import { copyTo, databaseIn, hasLog, keptIn, open } from "./node-files.ts";
 import { changeOf, entriesOf, StorageModel } from "./storage-model.ts";
@@ -11,7 +11,7 @@ import { changeOf, entriesOf, StorageModel } from "./storage-model.ts";
 const MIB = 1024 ** 2;
 const newDirectory = temporaryDirectories(FAST_ROOT);
 let directory: string;
-let storage: DiskStorage;
+let storage: SqliteStorage;
 let model: StorageModel;
 let put: Mock<EntryTable["put"]>;
 
@@ -21,7 +21,7 @@ function rowsWrittenBy(work: () => void): number {
   return put.mock.calls.length;
 }
 
-function commit(...changes: Parameters<DiskStorage["commit"]>[0]): void {
+function commit(...changes: Parameters<SqliteStorage["commit"]>[0]): void {
   storage.commit(changes);
   model.commit(changes);
 }

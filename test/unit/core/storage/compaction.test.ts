@@ -8,7 +8,7 @@ import type { Entry } from "#core/entries/formats/entry.ts";
 import { storedBytes } from "#core/storage/database/data-directory.ts";
 import { freeBytesIn } from "#core/storage/disk/volume.ts";
 import { openSqliteStorage } from "#core/storage/sqlite.ts";
-import type { DiskStorage } from "#core/storage/sqlite-storage.ts";
+import type { SqliteStorage } from "#core/storage/sqlite-storage.ts";
 import { canMount, mountSmallDisk } from "../../../support/faults/small-disk.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../../support/runner/temporary-directory.ts";
 import { cases } from "../../../support/runner/tier.ts";
@@ -42,13 +42,13 @@ const sorted = (entries: readonly Entry[]) => keptBy([{ ...levelChange(4), entri
 const unfinishedIn = (directory: string) => `${databaseIn(directory)}.new`;
 
 /** Stores ENTRIES in the tables, and deletes nine of every ten. */
-function fillAndDelete(storage: DiskStorage): void {
+function fillAndDelete(storage: SqliteStorage): void {
   storage.commit([changeOf(ENTRIES)]);
   storage.commit([{ ...changeOf([]), forgotten: DELETED }]);
 }
 
 /** Runs a pass until the new file exists and has some rows. */
-function startRewrite(storage: DiskStorage, directory: string) {
+function startRewrite(storage: SqliteStorage, directory: string) {
   const pass = storage.compacting(bytesOf(SURVIVORS));
   while (!existsSync(unfinishedIn(directory))) expect(pass.next().done).toBe(false);
   for (let step = 0; step < 5; step++) pass.next();

@@ -2,7 +2,7 @@
 import { afterEach, beforeEach, expect, type Mock, spyOn, test } from "bun:test";
 import { runAtOnce } from "#base/scheduling/time-slice.ts";
 import { EntryTable } from "#core/storage/database/entry-table.ts";
-import type { DiskStorage } from "#core/storage/sqlite-storage.ts";
+import type { SqliteStorage } from "#core/storage/sqlite-storage.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../../support/runner/temporary-directory.ts";
 import { copyTo, hasLog, keptIn, open } from "./node-files.ts";
 import { changeOf, entriesOf, StorageModel } from "./storage-model.ts";
@@ -13,7 +13,7 @@ const STEP_ROWS = 256;
 
 const newDirectory = temporaryDirectories(FAST_ROOT);
 let directory: string;
-let storage: DiskStorage;
+let storage: SqliteStorage;
 let model: StorageModel;
 let put: Mock<EntryTable["put"]>;
 let commits = 0;

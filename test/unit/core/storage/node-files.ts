@@ -9,7 +9,7 @@ import {
   StorageError,
 } from "#core/contracts/interfaces/storage.ts";
 import { openSqliteStorage } from "#core/storage/sqlite.ts";
-import type { DiskStorage } from "#core/storage/sqlite-storage.ts";
+import type { SqliteStorage } from "#core/storage/sqlite-storage.ts";
 import { hasLinux } from "../../../support/runner/needs.ts";
 import { type Kept, keptBy, StorageModel } from "./storage-model.ts";
 
@@ -35,7 +35,7 @@ export const filesOf = (directory: string) => [
 ];
 
 /** Runs one pass of compaction to its end. */
-export const compact = (storage: DiskStorage, liveBytes?: number) =>
+export const compact = (storage: SqliteStorage, liveBytes?: number) =>
   runAtOnce(storage.compacting(liveBytes));
 
 /** Limits under which even the smallest files are compacted. */
@@ -45,7 +45,7 @@ export const EAGER = { compactionLimits: { keptBytes: 0, gainBytes: 0 } };
  * Returns a function that runs some steps of an endless series of passes, on a storage opened with
  * EAGER. Every other pass rewrites the file, because it is told that no data is left.
  */
-export function compactEndlessly(storage: DiskStorage): (steps: number) => CompactionResult[] {
+export function compactEndlessly(storage: SqliteStorage): (steps: number) => CompactionResult[] {
   let passes = 0;
   let pass = storage.compacting(0);
   return (steps) => {

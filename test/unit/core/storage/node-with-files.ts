@@ -13,7 +13,7 @@ import {
   StorageWithFiles,
 } from "#core/storage/block-files/storage-with-files.ts";
 import { openSqliteStorage } from "#core/storage/sqlite.ts";
-import type { DiskStorage, SqliteOptions } from "#core/storage/sqlite-storage.ts";
+import type { SqliteOptions, SqliteStorage } from "#core/storage/sqlite-storage.ts";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 import { VirtualClock } from "#playground/simulation/virtual-clock.ts";
 import { recordedLog } from "../../../support/stand-ins/recorded-log.ts";
@@ -43,7 +43,7 @@ export interface NodeOptions extends Partial<SqliteOptions>, FileOptions {
 }
 
 export class NodeWithFiles {
-  readonly rows: DiskStorage;
+  readonly rows: SqliteStorage;
   readonly files: StorageWithFiles;
   readonly clock = new VirtualClock();
   readonly groups = new Map<number, ReturnType<typeof groupOn>>();
