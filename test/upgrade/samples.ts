@@ -429,7 +429,7 @@ const TIMED_PACKED: Sample = {
     using wire = new Wire(at.redisPort ?? 0);
     const replies = await wire.oneByOne([
       ["HSET", keyOf(name, "timed-100"), ...TIMED_FIELDS.flatMap((field) => [field, field])],
-      `HEXPIRE ${keyOf(name, "timed-100")} 36000 FIELDS 1 f0`,
+      `HEXPIRE ${keyOf(name, "timed-100")} 36000 FIELDS 1 f99`,
       ["SADD", keyOf(name, "scanned"), ...SCANNED],
     ]);
     expect(replies).toEqual([":100\r\n", "*1\r\n:1\r\n", ":600\r\n"]);
@@ -442,7 +442,7 @@ const TIMED_PACKED: Sample = {
       [`SMISMEMBER ${set} member0 member599`]: "*2\r\n:1\r\n:1\r\n",
     });
     using wire = new Wire(at.redisPort ?? 0);
-    expect(await wire.ask(`HTTL ${hash} FIELDS 2 f99 f0`)).toMatch(
+    expect(await wire.ask(`HTTL ${hash} FIELDS 2 f0 f99`)).toMatch(
       /^\*2\r\n:-1\r\n:3[56]\d{3}\r\n$/,
     );
     expectAllIn(await scanAll((cursor) => wire.ask(`SSCAN ${set} ${cursor} COUNT 200`)), SCANNED);
