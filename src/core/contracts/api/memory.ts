@@ -20,7 +20,7 @@ export const MEMORY = object({
 export type MemoryStatus = TypeOf<typeof MEMORY>;
 export type EvictionPolicy = MemoryStatus["eviction"];
 
-/** How much free memory a group has for more data, in data bytes, as the leader's engine sees it. */
+/** A group's free memory in data bytes, as the leader's engine sees it. */
 export interface MemoryPressure {
   /**
    * Whether the engine must refuse writes or evict keys, because the leader or a follower is at its
