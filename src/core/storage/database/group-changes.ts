@@ -3,6 +3,7 @@
 import { FILES_GROUP, type GroupChange, removalOf } from "../../contracts/interfaces/storage.ts";
 import type { LoggedChange } from "../formats/log-record.ts";
 import { filesIn, recordToJson } from "../formats/record-json.ts";
+import { NODE_SCHEMA, nodeVersionAt } from "../formats/schema.ts";
 import type { Sides } from "./sides.ts";
 import type { Tables } from "./tables.ts";
 
@@ -14,7 +15,8 @@ export interface Connected {
 
 /**
  * Converts the changes for the commit log. Returns undefined if they must go to the tables, because
- * they create a group's first entries, or stage, clear or adopt a snapshot.
+ * they create a group's first entries, raise the file's version, or stage, clear or adopt a
+ * snapshot.
  */
 export function toLogged(
   changes: readonly GroupChange[],
@@ -25,6 +27,7 @@ export function toLogged(
     if (clearIncoming || adopt || (incoming !== undefined && incoming.length > 0)) {
       return undefined;
     }
+    if (record && nodeVersionAt(record.featureLevel) > NODE_SCHEMA.version) return undefined;
     const hasSide = sides.knownCurrent(group) !== undefined;
     if (!hasSide && (entries?.length || forgotten?.length)) return undefined;
     logged.push({
@@ -39,6 +42,8 @@ export function toLogged(
 
 export function applyToTables(change: GroupChange, connected: Connected): void {
   const { sides, tables } = connected;
+  const level = change.record?.featureLevel;
+  if (level !== undefined) tables.raiseVersion(nodeVersionAt(level));
   const { group, incoming = [], forgotten = [], entries = [], record } = change;
   if (change.clearIncoming) sides.clearIncoming(group);
   if (incoming.length > 0) {

@@ -12,7 +12,7 @@ import type { Version } from "../../entries/formats/version.ts";
 import { DamagedRow } from "../disk/disk-error.ts";
 import type { LogStart } from "../formats/log-record.ts";
 import { type Milestone, readMilestone, writeMilestone } from "../formats/milestone.ts";
-import { readPragma } from "../formats/schema.ts";
+import { readPragma, setVersion, versionOf } from "../formats/schema.ts";
 import { EntryTable } from "./entry-table.ts";
 import { type ConnectionOptions, type TransactionOptions, Transactions } from "./transactions.ts";
 
@@ -104,6 +104,14 @@ export class Tables {
   /** All rows of a small table. */
   dump(table: string): SQLQueryBindings[][] {
     return this.#database.query(`SELECT * FROM ${table}`).values();
+  }
+
+  get version(): number {
+    return versionOf(this.#database);
+  }
+
+  raiseVersion(version: number): void {
+    if (version > this.version) setVersion(this.#database, version);
   }
 
   putRecord(group: number, text: string): void {

@@ -69,10 +69,19 @@ export const NODE_SCHEMA: Schema = {
      checksum INTEGER NOT NULL
    ) STRICT;
    ${ENTRIES_TABLE}`,
+  // The record of feature level 9 raises the version to 11; see `nodeVersionAt`.
   version: 10,
-  versionMax: 10,
+  versionMax: 11,
   recoveryAdvice: RECOVERY_ADVICE,
 };
+
+/**
+ * The version that a node's file needs at this feature level. A release without the level thus
+ * refuses the file before it replays the commit log, whose records it might misread.
+ */
+export function nodeVersionAt(featureLevel = 0): number {
+  return Math.max(NODE_SCHEMA.version, featureLevel + 2);
+}
 
 /**
  * The schema of a controller's file. `records` holds each record as JSON, keyed by kind and ID (see

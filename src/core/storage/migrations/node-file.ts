@@ -50,7 +50,8 @@ export interface MigrationOptions extends DatabaseOptions {
 export function* migrating(path: string, options: MigrationOptions): Steps<boolean> {
   const to = NODE_SCHEMA.version;
   // A WAL may have a later version than the header, but none that needs a migration.
-  if (readPart(path, VERSION_FIELD).readUInt32BE() === to) return false;
+  const inHeader = readPart(path, VERSION_FIELD).readUInt32BE();
+  if (inHeader >= to && inHeader <= NODE_SCHEMA.versionMax) return false;
   const startedMs = performance.now();
   const database = openDatabase(path, { ...options, unfinishedVersion: SHIFTING_VERSION });
   let close = () => closeUnchanged(database);

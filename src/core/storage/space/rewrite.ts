@@ -20,7 +20,7 @@ import { CachedFile } from "../disk/cached-file.ts";
 import type { Deferral } from "../disk/deferral.ts";
 import { despiteFailingDisk, throwIfBug } from "../disk/disk-error.ts";
 import { writeMilestone } from "../formats/milestone.ts";
-import { createTables, NODE_SCHEMA } from "../formats/schema.ts";
+import { createTables, NODE_SCHEMA, setVersion } from "../formats/schema.ts";
 import { createStampTable, newRun, writeStamp } from "../formats/stamp.ts";
 
 /** How much one step copies, which takes a few tenths of a millisecond. */
@@ -125,7 +125,8 @@ export class Rewrite implements Mirror {
         database.query(`INSERT INTO ${table} VALUES (${row.map(() => "?")})`).run(...row);
       }
     }
-    const { milestone } = this.#source;
+    const { milestone, version } = this.#source;
+    setVersion(database, version);
     if (milestone !== undefined) writeMilestone(database, milestone);
     // Give the new file a new run ID, so that the old file's WAL is never applied to it. The pages
     // of the two files differ.

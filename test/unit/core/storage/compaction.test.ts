@@ -69,6 +69,17 @@ test("a file shrinks, and keeps its version and mode", () => {
   expect(statSync(databaseIn(directory)).mode & 0o777).toBe(0o600);
 });
 
+test("feature level 9 raises a file's version, which a rewrite and a restart keep", () => {
+  const directory = newDirectory();
+  const storage = open(directory);
+  storage.commit([levelChange(9)]);
+  fillAndDelete(storage);
+  expect(compact(storage, bytesOf(SURVIVORS))?.type).toBe("rewritten");
+  storage.close();
+  expect(keptIn(directory)[0]?.entries).toEqual(sorted(SURVIVORS));
+  expect(query(directory, "PRAGMA user_version")).toEqual([11]);
+});
+
 test("a quiet node truncates its log and WAL, and does not rewrite a packed file", () => {
   const directory = newDirectory();
   const storage = open(directory);

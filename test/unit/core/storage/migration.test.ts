@@ -177,7 +177,7 @@ describe.if(hasLog())("a refused directory is left as it was", () => {
     ["an old log", SEALED_KILLED, flip("kvnode.log-0", 40), "the log failed"],
     ["a missing log", MIXED, (it) => rmSync(join(it, "kvnode.log-1")), "is missing"],
     ["a block file", WITH_FILE, flip("kvnode.snapshot-1", 100), "kvnode.snapshot-1"],
-    ["a newer version", SINGLE, edit("PRAGMA user_version = 11"), "a newer kvnode"],
+    ["a newer version", SINGLE, edit("PRAGMA user_version = 12"), "a newer kvnode"],
   ])("with %s", async (_what, old, damage, sentence) => {
     const directory = built(newDirectory(), old as Old);
     damage(directory);

@@ -89,7 +89,7 @@ const REFUSED: readonly (readonly [string, (directory: string) => void, string])
     "a file from a newer kvnode",
     (directory) => query(directory, "PRAGMA user_version = 99"),
     "was written by a newer kvnode (its format is version 99, " +
-      "and this kvnode supports up to 10); use",
+      "and this kvnode supports up to 11); use",
   ],
   [
     "a directory in place of the file",
