@@ -70,7 +70,7 @@ const PURE_REPLICATION =
   "^src/core/replication/(" +
   "leader/(leader|progress|pending-writes|sequence-window|lag|admission|write-tracer)|" +
   "clock/reports|membership/(steps|sightings|standing|advice|replies|removal-reports)|" +
-  "follower/(follower|read-view|changes|overlay|own-state|catch-up-budget|incoming-snapshot|deferred-staging)|" +
+  "follower/(follower|changes|overlay|own-state|catch-up-budget|incoming-snapshot|deferred-staging)|" +
   "follower/(bulk-receiver|incoming-image|staging-costs)|" +
   "follower/(watermark|uncommitted-tail|kept-removals)|founding|replica-contents|votes|" +
   "tombstone-(dropper|limits)|assert-rule|bug-effects|" +

@@ -25,7 +25,7 @@ const SLICES = {
   // The node has lost its files, so it refuses writes, and its data is at risk until this ends.
   "server/serving/rescue-node.ts": 1,
   // The last save, and one whose replaced entries would otherwise fill the memory.
-  "server/serving/rdb/encode-snapshot.ts": 1,
+  "server/serving/rdb/encode-rdb.ts": 1,
 };
 
 const TIMER =

@@ -7,12 +7,12 @@ const READS_STORED = [
   /\.(getStored|storedHeader|walkStored|currentFor|headersAbove)\b|\b[fF]lushMarks\b/,
   /\.(ranks|evictable|expiredKeys)\(/,
   // Other classes have methods with these names too.
-  /([rR]eplica|#live)\??\.(all|sorted|above|scan|listen|blocks)\(/,
+  /[rR]eplica\??\.(all|sorted|above|scan|listen|blocks)\(/,
 ];
 
 /** Paths below src. Whoever adds one must keep hidden keys from clients in some other way. */
 const ALLOWED = [
-  // The replica itself, and the walk of a local backup, which applies the marks of its start.
+  // The replica itself. Its moments and the walk of a local backup apply the marks of their start.
   "core/entries/",
   // Replication and storage copy hidden entries like any other.
   "core/replication/bug-effects.ts",
@@ -33,9 +33,8 @@ const ALLOWED = [
   "core/engine/growth.ts",
   "core/replication/group/group-cache.ts",
   "core/routing/prefixes/delete-batch.ts",
-  // These read an earlier moment, and apply the marks of that moment.
+  // It reads an earlier state, and applies the marks of that state.
   "core/watching/",
-  "server/redis-files/snapshot.ts",
   // It writes the marks.
   "core/engine/view.ts",
   // Its ranks include hidden keys, which it passes with `hiddenFrom`.

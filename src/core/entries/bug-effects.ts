@@ -16,7 +16,7 @@ export function withHiddenKeys(replica: Replica): Pick<Replica, "get" | "header"
 
 /** Walks from the lowest record number up, and so misses a record that gets a lower number. */
 export function* ascendingBlocks(replica: Replica): Generator<Uint8Array> {
-  const { store, end } = replica.listen({ changed() {} });
+  const { store, end } = replica.listen({ changing() {} });
   end();
   const { records } = store;
   for (let number = 1; number <= store.highest; number++) {

@@ -42,10 +42,7 @@ export class IndexedStore implements ImagePart {
   readonly live = new LiveKeys(this.store);
   readonly collections = new CollectionIndex(this.store, this.live.fieldExpiries);
   readonly hiddenRuns: HiddenRuns = new HiddenRuns(this);
-  /**
-   * The walks in progress, such as digests and frozen views of the replica. They are told of each
-   * change.
-   */
+  /** The digests and moments in progress. They are told of each change. */
   readonly walks = new Set<ChangeListener>();
   /** By record number, how each large JSON string that was read in part is divided into pieces. */
   readonly pieces = new Map<number, readonly Piece[]>();
@@ -162,6 +159,7 @@ export class IndexedStore implements ImagePart {
   }
 
   removeRecord(number: number): void {
+    if (this.walks.size > 0) this.#announce(number, undefined);
     this.#takeOut(number);
     this.#uncount(number);
     this.collections.remove(number);
@@ -194,6 +192,8 @@ export class IndexedStore implements ImagePart {
 
   put(entry: Entry, current = this.store.findFor(entry)): void {
     madeProgress();
+    const isWalked = this.walks.size > 0;
+    if (isWalked) this.#announce(current, entry);
     if (this.recent !== undefined && entry.epoch > 0) {
       const added = unpacked(entry);
       const replaced = current === NO_RECORD ? undefined : this.records.entry(current, added.key);
@@ -210,11 +210,7 @@ export class IndexedStore implements ImagePart {
     }
     const number = this.store.put(entry, current);
     if (!keepsPlace) this.collections.add(number);
-    if (this.walks.size > 0) {
-      for (const walk of this.walks) {
-        walk.changed(number, entry, "add");
-      }
-    }
+    if (isWalked) for (const walk of this.walks) walk.stored?.(number, entry);
     this.#count(number, entry, keepsCounts);
     if (keepsCounts && !isPlain) this.live.reindexFields(number);
     if (entry.epoch > 0 && !this.store.defersVersions) {
@@ -285,18 +281,16 @@ export class IndexedStore implements ImagePart {
     }
   }
 
-  /**
-   * Removes a record from the version index, and reports that to the walks in progress. Call it
-   * before the record is replaced or removed.
-   */
+  #announce(number: number, next: Entry | undefined): void {
+    for (const walk of this.walks) walk.changing(number, next);
+    // All stores share the key that was last looked up, and the change relies on that key.
+    if (next === undefined) this.store.setProbeOf(number);
+    else this.store.findFor(next);
+  }
+
+  /** Removes a record from the version index. Call it before the record is replaced or removed. */
   #takeOut(number: number): void {
     if (this.pieces.size > 0) this.pieces.delete(number);
-    if (this.walks.size > 0) {
-      const entry = this.records.entry(number);
-      for (const walk of this.walks) {
-        walk.changed(number, entry, "remove");
-      }
-    }
     if (this.records.epoch(number) > 0 && !this.store.defersVersions) {
       this.byVersion.remove(this.records.sequence(number), number);
     }

@@ -58,7 +58,7 @@ export class Replica extends ReplicaReads implements ImagePart {
    * Set during a local save, which keeps a copy of each entry that is deleted meanwhile. Returns
    * how many more bytes of such entries the save may keep.
    */
-  snapshotBudget: (() => number) | undefined;
+  saveBudget: (() => number) | undefined;
   #horizon = 0;
   #newest = 0;
   /** The highest epoch of any replicated entry ever stored, or -1. */
@@ -69,7 +69,7 @@ export class Replica extends ReplicaReads implements ImagePart {
    * copies of deleted entries. If it is negative, cleanup must wait for the save.
    */
   get reclaimBytesMax(): number {
-    return this.snapshotBudget?.() ?? Number.POSITIVE_INFINITY;
+    return this.saveBudget?.() ?? Number.POSITIVE_INFINITY;
   }
 
   /** Returns how many values and tombstones of client keys were stored since the last call. */
@@ -244,7 +244,7 @@ export class Replica extends ReplicaReads implements ImagePart {
   }
 
   /**
-   * Whether a watcher, a save, a backup, a digest or KEYS is in progress, and must see each key
+   * Whether a watcher, a backup, a digest or a moment is in progress, and must see each key
    * that is removed.
    */
   get isBeingRead(): boolean {
@@ -311,15 +311,11 @@ export class Replica extends ReplicaReads implements ImagePart {
     return yield* digesting(store, walks, follower);
   }
 
-  /**
-   * Reports every change to `listener`, and keeps records from being renumbered, until `end` is
-   * called.
-   */
+  /** Reports every change to `listener`, until `end` is called. */
   listen(listener: ChangeListener): { readonly store: EntryStore; end(): void } {
     const { store, walks } = this.data;
-    const release = store.keepNumbers();
     walks.add(listener);
-    return { store, end: () => walks.delete(listener) && release() };
+    return { store, end: () => walks.delete(listener) };
   }
 
   /**

@@ -21,7 +21,7 @@ import { AFTER_ALL } from "#core/entries/store/collection-index.ts";
 import { inParts, memberBytes, PART_MAX } from "./parts.ts";
 import type { MembersRecord, StringRecord } from "./records.ts";
 
-/** A replica or its snapshot. `membersBetween` yields undefined to end the current part early. */
+/** A replica or a moment of it. `membersBetween` yields undefined to end the current part early. */
 type Source =
   | Pick<Replica, "get" | "collections">
   | (Pick<Replica, "get"> & {

@@ -60,7 +60,7 @@ class Life {
     this.isGuarded = this.#flags.includes("--appendonly");
     this.unsynced = ["a"];
     await this.#change("ab", () => node.ask("SET b 1"));
-    // This write comes after the snapshot, and after the draft was found to be complete.
+    // This write comes after the save's moment, and after the draft was found to be complete.
     const { rename } = disk;
     using restoring = new DisposableStack();
     restoring.defer(() => void Object.assign(disk, { rename }));

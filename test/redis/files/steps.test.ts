@@ -9,7 +9,7 @@ import type { TimeSlice } from "#base/scheduling/time-slice.ts";
 import { Journal } from "#core/replication/resources/journal.ts";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 import { findAppendOnly } from "#server/redis-aof/find.ts";
-import { Snapshot } from "#server/redis-files/snapshot.ts";
+import { SavedMoment } from "#server/redis-files/saved-moment.ts";
 import { disk } from "#server/redis-server/files/disk.ts";
 import { LoadBatch } from "#server/redis-server/files/load-batch.ts";
 import { readRdbFile } from "../../support/data/rdb-files.ts";
@@ -279,7 +279,8 @@ test.each([
   const { create } = disk;
   const resumed = Promise.withResolvers<void>();
   spyOn(disk, "create").mockImplementation((path) => resumed.promise.then(() => create(path)));
-  const snapshots = spyOn(Snapshot.prototype, "holdReclaimingAbove").mock.contexts as Snapshot[];
+  const moments = spyOn(SavedMoment.prototype, "holdReclaimingAbove").mock
+    .contexts as SavedMoment[];
   const hasInfo = async (line: string) => `${await node.ask("INFO")}`.includes(line);
   const usedBytes = async () => Number(/used_memory:(\d+)/.exec(`${await node.ask("INFO")}`)?.[1]);
   await node.ask("BGSAVE");
@@ -287,7 +288,7 @@ test.each([
   // By the time this key is deleted, the other background work has had its turns too.
   await node.ask("SET brief 1 PX 600");
   await waitUntil(() => hasInfo("expired_keys:1"));
-  const keptBytes = snapshots[0]?.keptBytes;
+  const keptBytes = moments[0]?.keptBytes;
   resumed.resolve();
   // Of the 14 MiB, reclaiming takes 1/32 of the limit and the rest of a portion.
   expect(keptBytes).toBeWithin(5 * 2 ** 20, 9 * 2 ** 20);

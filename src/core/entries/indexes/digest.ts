@@ -16,6 +16,8 @@ import { weightOf } from "../formats/packed-entry.ts";
 import { toJson } from "../formats/value.ts";
 import { isInternal, isLibraryKey } from "../keys/internal-keys.ts";
 import type { EntryStore } from "../store/entry-store.ts";
+import { NO_RECORD } from "../store/places.ts";
+import type { Records } from "../store/records.ts";
 
 const FIRST_FACTOR = 0x85ebca6b | 0;
 const SECOND_FACTOR = 0xc2b2ae35 | 0;
@@ -123,12 +125,15 @@ export class Digest {
   }
 }
 
-/**
- * A listener for changes to records. `changed` is called before an entry is removed from the record
- * with this number, and after an entry is stored there.
- */
 export interface ChangeListener {
-  changed(number: number, entry: Entry, how: "add" | "remove"): void;
+  /**
+   * Called before `next` is stored, or before a record is removed, in which case `next` is
+   * undefined. `number` is the key's current record, or NO_RECORD. The listener may use any store,
+   * but must not change this one.
+   */
+  changing(number: number, next: Entry | undefined): void;
+  /** Called once the entry is in the record with this number. The listener must use no store. */
+  stored?(number: number, entry: Entry): void;
 }
 
 /** Receives the updated digest after each write, until `signal` aborts. */
@@ -140,13 +145,19 @@ export interface DigestFollower {
 /**
  * Computes a digest while writes continue, by walking the records in number order. A write to a
  * record that the walk has passed updates the digest, and other writes are picked up when the walk
- * reaches their records. So the result describes the moment when the walk ends.
+ * reaches their records. So the result describes the replica at the end of the walk. It leaves out
+ * tombstones, which nodes drop at different times.
  */
 export class DigestWalk implements ChangeListener {
   readonly digest = new Digest();
+  readonly #records: Records;
   /** The number of the last record visited. */
   #number = 0;
   #follower: DigestFollower | undefined;
+
+  constructor(records: Records) {
+    this.#records = records;
+  }
 
   /** Sends the digest to `follower` after each later write. Call it when the walk has ended. */
   reportTo(follower: DigestFollower): void {
@@ -156,21 +167,25 @@ export class DigestWalk implements ChangeListener {
 
   visit(number: number, entry: Entry): void {
     this.#number = number;
-    this.changed(number, entry, "add");
+    this.stored(number, entry);
   }
 
-  /**
-   * Updates the digest for a record that the walk has passed. It leaves out tombstones, which nodes
-   * drop at different times, and the group's internal keys.
-   */
-  changed(number: number, entry: Entry, how: "add" | "remove"): void {
-    if (number > this.#number) return;
-    if (isInternal(entry.key) && !isMemberKey(entry.key) && !isLibraryKey(entry.key)) return;
-    if (entry.value !== undefined) this.digest[how](entry);
-    // Report only after an `add`. An overwrite first removes the old entry, but the replica is
-    // never really in that intermediate state.
-    if (how === "add") this.#follower?.reached(this.digest);
+  changing(number: number): void {
+    if (number === NO_RECORD || number > this.#number) return;
+    const entry = this.#records.entry(number);
+    if (isData(entry) && entry.value !== undefined) this.digest.remove(entry);
   }
+
+  stored(number: number, entry: Entry): void {
+    if (number > this.#number || !isData(entry)) return;
+    if (entry.value !== undefined) this.digest.add(entry);
+    this.#follower?.reached(this.digest);
+  }
+}
+
+/** Whether the key is not one of the group's internal keys. */
+function isData({ key }: Entry): boolean {
+  return !isInternal(key) || isMemberKey(key) || isLibraryKey(key);
 }
 
 /**
@@ -182,7 +197,7 @@ export function* digesting(
   digests: Set<ChangeListener>,
   follower?: DigestFollower,
 ): Generator<number, Digest> {
-  const walk = new DigestWalk();
+  const walk = new DigestWalk(store.records);
   digests.add(walk);
   try {
     let left = STEP_BYTES;

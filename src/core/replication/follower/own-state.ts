@@ -7,14 +7,29 @@ import type { CatchUpPage } from "../../contracts/protocol/replica-state.ts";
 import type { Entry } from "../../entries/formats/entry.ts";
 import { METADATA_KEY } from "../../entries/group/group-metadata.ts";
 import { QUORUM_KEY } from "../../entries/group/quorum-entry.ts";
+import { ListedMoment } from "../../entries/moments/listed-moment.ts";
 import type { Replica } from "../../entries/replica.ts";
 import { assertRule } from "../assert-rule.ts";
 import type { ReplicaContents } from "../replica-contents.ts";
 import type { UnstoredChanges } from "./changes.ts";
 import type { IncomingSnapshot } from "./incoming-snapshot.ts";
 import type { Overlay } from "./overlay.ts";
-import { ReadView, type Shown } from "./read-view.ts";
 import { type ReceivingState, Watermark } from "./watermark.ts";
+
+/** The part of a replica that reads use. */
+export type Shown = Pick<Replica, "get" | "walk"> & Partial<Pick<Replica, "peek">>;
+
+/**
+ * The replica as it was before a catch-up. Pages contain only the newest entry of each key, so a
+ * client that read the replica between two pages could see half of a batch.
+ */
+interface ReadView {
+  readonly moment: ListedMoment;
+  /** The view contains everything up to this sequence number. */
+  readonly watermark: number;
+  /** Whether the leader has sent an entry since the view was created. */
+  differs: boolean;
+}
 
 export class OwnState {
   target: ReceivingState;
@@ -68,7 +83,7 @@ export class OwnState {
   /** What clients read. It never contains a partial batch, unless `showsPartlyApplied` is set. */
   get shown(): Shown {
     const { replica } = this.target;
-    return INJECTED_BUG === "shown-half-way" ? replica : (this.#readView ?? replica);
+    return INJECTED_BUG === "shown-half-way" ? replica : (this.#readView?.moment ?? replica);
   }
 
   /** Clients see everything up to this sequence number. */
@@ -82,14 +97,13 @@ export class OwnState {
 
   /** The memory of the clients' read view, in the unit of `Replica.bytes`. */
   get viewBytes(): number {
-    return this.#readView?.bytes ?? 0;
+    return this.#readView?.moment.keptBytes ?? 0;
   }
 
   apply(entry: Entry): void {
-    if (entry.epoch > 0) {
-      this.#readView?.keep(entry);
-    } else {
-      this.#readView?.putManually(entry);
+    if (this.#readView !== undefined) {
+      if (entry.epoch > 0) this.#readView.differs = true;
+      else this.#readView.moment.putManually(entry);
     }
     const { replica } = this.target;
     if (INJECTED_BUG === "arrival-order") replica.replace(entry);
@@ -100,9 +114,9 @@ export class OwnState {
   /** Freezes the state that clients see, until the catch-up is complete. */
   keepView(): void {
     const { replica, watermark } = this.target;
-    if (!this.showsPartlyApplied) {
-      this.#readView ??= new ReadView(replica, watermark.value);
-    }
+    if (this.showsPartlyApplied || this.#readView !== undefined) return;
+    const moment = new ListedMoment(replica);
+    this.#readView = { moment, watermark: watermark.value, differs: false };
   }
 
   /** Prepares for a page. A page that completes the catch-up by itself needs no read view. */
@@ -161,6 +175,7 @@ export class OwnState {
 
   layOver(overlay: Overlay): void {
     const { replica } = this.target;
+    this.endView();
     const { forgotten, entries } = overlay.layOver(replica);
     if (forgotten.length > 0) {
       replica.removals.keys.raise(replica.newest);
@@ -174,7 +189,7 @@ export class OwnState {
 
   /** Ends the clients' read view. Must be called before any other class writes to the replica. */
   endView(): void {
-    this.#readView?.end();
+    this.#readView?.moment[Symbol.dispose]();
     this.#readView = undefined;
   }
 

@@ -32,7 +32,7 @@ import { assertRule } from "../assert-rule.ts";
 import { ClockKeeper } from "../clock/clock-keeper.ts";
 import { budgetOf, type CatchUpBudget } from "../follower/catch-up-budget.ts";
 import { GroupFollower } from "../follower/group-follower.ts";
-import type { Shown } from "../follower/read-view.ts";
+import type { Shown } from "../follower/own-state.ts";
 import type { GroupLeader } from "../leader/group-leader.ts";
 import { Roster } from "../membership/roster.ts";
 import { Sightings } from "../membership/sightings.ts";

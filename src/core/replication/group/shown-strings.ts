@@ -6,7 +6,7 @@ import { headerOf, INCOMPLETE, withChunksJoined } from "../../entries/formats/ch
 import type { Entry } from "../../entries/formats/entry.ts";
 import type { KeyRange } from "../../entries/key-walk.ts";
 import type { Replica } from "../../entries/replica.ts";
-import type { Shown } from "../follower/read-view.ts";
+import type { Shown } from "../follower/own-state.ts";
 import { requestTimeoutOf } from "../options.ts";
 import type { GroupState } from "./group-state.ts";
 

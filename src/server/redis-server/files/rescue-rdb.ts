@@ -4,13 +4,13 @@ import { DATA_FOLDER } from "#base/process/data-names.ts";
 import { shellWord } from "#base/text/words.ts";
 import { StorageError } from "#core/contracts/interfaces/storage.ts";
 import { savedOriginOf } from "#core/engine/wall-clock.ts";
-import { Snapshot } from "../../redis-files/snapshot.ts";
+import { SavedMoment } from "../../redis-files/saved-moment.ts";
 import type { RescueFormat } from "../../serving/rescue.ts";
 import type { FileSettings } from "../file-settings.ts";
 import { stamped } from "./disk.ts";
 import { NoRoomError, SaveError } from "./errors.ts";
 import type { SaveParts } from "./save.ts";
-import { writeSnapshot } from "./write-snapshot.ts";
+import { writeRdb } from "./write-rdb.ts";
 
 type Parts = Pick<SaveParts, "files" | "node" | "garbage" | "values" | "clocks" | "ledger">;
 
@@ -26,9 +26,9 @@ export function rescueAsRdb(parts: Parts): RescueFormat {
 }
 
 async function write(path: string, parts: Parts): Promise<void> {
-  using snapshot = new Snapshot(parts.node.group.replica, savedOriginOf(parts.clocks));
+  using moment = new SavedMoment(parts.node.group.replica, savedOriginOf(parts.clocks));
   try {
-    await writeSnapshot(snapshot, [path], {
+    await writeRdb(moment, [path], {
       ...parts,
       ...parts.ledger.contents,
       files: { ...parts.files, directory: dirname(path) },

@@ -8,8 +8,8 @@ import { isPresent } from "#base/tolerate.ts";
 import { type Clocks, savedOriginOf } from "#core/engine/wall-clock.ts";
 import { throwIfBug } from "#core/storage/disk/disk-error.ts";
 import { formatManifest } from "../../redis-aof/manifest.ts";
-import { Snapshot } from "../../redis-files/snapshot.ts";
-import { KEPT_SHARE } from "../../serving/rdb/encode-snapshot.ts";
+import { SavedMoment } from "../../redis-files/saved-moment.ts";
+import { KEPT_SHARE } from "../../serving/rdb/encode-rdb.ts";
 import { type FileSettings, persists } from "../file-settings.ts";
 import { COPY_DRAFT } from "./copies.ts";
 import { disk, namesIn } from "./disk.ts";
@@ -20,7 +20,7 @@ import type { Place } from "./marker-writer.ts";
 import { preserveForeign } from "./overwriting.ts";
 import type { OwnFiles } from "./own-files.ts";
 import type { Syncs } from "./syncs.ts";
-import { type WritingParts, writeSnapshot } from "./write-snapshot.ts";
+import { type WritingParts, writeRdb } from "./write-rdb.ts";
 
 export interface SaveParts extends WritingParts {
   readonly clocks: Clocks;
@@ -51,8 +51,8 @@ export async function save(parts: SaveParts): Promise<number> {
   const { files, ledger, ownFiles, clocks, formats, signal } = parts;
   signal.throwIfAborted();
   const { replica, watermarks } = parts.node.group;
-  using snapshot = new Snapshot(replica, savedOriginOf(clocks));
-  snapshot.holdReclaimingAbove(KEPT_SHARE.hurrying * parts.node.memory.limitBytes);
+  using moment = new SavedMoment(replica, savedOriginOf(clocks));
+  moment.holdReclaimingAbove(KEPT_SHARE.hurrying * parts.node.memory.limitBytes);
   // Label the save with its newest committed write. Uncommitted background writes, such as
   // expiries, are dropped at a stop. If the label included them, the next start would conclude that
   // the data directory is older than the save.
@@ -76,7 +76,7 @@ export async function save(parts: SaveParts): Promise<number> {
       for (const [to, text] of texts) await disk.write(draftOf(to), text);
     }
     const drafts = targets.map(({ path }) => draftOf(path));
-    const bytes = await writeSnapshot(snapshot, drafts, {
+    const bytes = await writeRdb(moment, drafts, {
       ...parts,
       ...ledger.contents,
       auxiliary,

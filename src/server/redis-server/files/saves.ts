@@ -176,7 +176,7 @@ export class Saves {
    */
   save(kind: Kind, formats = kind === "rewrite" ? AOF : this.#formats(true)) {
     const { signal } = kind === "last" ? new AbortController() : this.#canceling;
-    // As in Redis, BGSAVE takes its snapshot before the next command of a pipeline runs.
+    // As in Redis, BGSAVE fixes its moment before the next command of a pipeline runs.
     const startsNow = kind === "background" && this.#queue.length === 0 && !this.hasJoinedGroup;
     this.#queue.push(kind);
     const run = () => this.#run(kind, formats, signal);

@@ -10,8 +10,8 @@ import type { RdbAnswer, RdbScope } from "../../redis/session/rdb-source.ts";
 import { VERSIONS } from "../../redis-files/rdb/format.ts";
 import { versionFor } from "../../redis-files/rdb/write.ts";
 import type { Origin } from "../../redis-files/records.ts";
-import { Snapshot } from "../../redis-files/snapshot.ts";
-import { type EncodingOptions, encodeSnapshot } from "./encode-snapshot.ts";
+import { SavedMoment } from "../../redis-files/saved-moment.ts";
+import { type EncodingOptions, encodeRdb } from "./encode-rdb.ts";
 
 /** The most bytes in one answer to the reader. The encoder pauses while this many are unread. */
 const PIECE_BYTES = 512 * 1024;
@@ -35,7 +35,7 @@ export class Download {
   readonly #parts: DownloadParts;
   readonly #stop = new AbortController();
   #chunks: Buffer[] = [];
-  #snapshot: Snapshot | undefined;
+  #moment: SavedMoment | undefined;
   /** What the reader gets after the last chunk. */
   #outcome: RdbAnswer | undefined;
   /** Set while the encoder waits for the reader. */
@@ -52,7 +52,7 @@ export class Download {
   }
 
   get keptBytes(): number {
-    return this.#snapshot?.keptBytes ?? 0;
+    return this.#moment?.keptBytes ?? 0;
   }
 
   read(): RdbAnswer {
@@ -79,7 +79,7 @@ export class Download {
     this.#outcome = ["failed", reason];
     this.#chunks = [];
     this.unreadBytes = 0;
-    this.#snapshot = undefined;
+    this.#moment = undefined;
     this.#stop.abort(refusal("recovering", reason));
     this.#resume?.();
   }
@@ -87,11 +87,11 @@ export class Download {
   async #encode(scope: RdbScope): Promise<void> {
     const { leader } = this;
     const replica = scope === "libraries" ? librariesOf(leader.replica) : leader.replica;
-    using snapshot = new Snapshot(replica, savedOriginOf(leader));
-    this.#snapshot = snapshot;
+    using moment = new SavedMoment(replica, savedOriginOf(leader));
+    this.#moment = moment;
     const format = formatFor(replica, this.#parts.origin?.());
     await this.#untilCommitted(leader.replica.newest);
-    const { header } = await encodeSnapshot(snapshot, {
+    const { header } = await encodeRdb(moment, {
       ...this.#parts,
       ...format,
       auxiliary: { ctime: String(Math.floor(leader.timeOfDayMs() / 1_000)) },
@@ -103,7 +103,7 @@ export class Download {
       afterStep: () => this.#untilRoom(),
     });
     invariant(header === undefined, "the version that was sent holds all of the data");
-    this.#snapshot = undefined;
+    this.#moment = undefined;
     this.#outcome ??= ["end"];
   }
 

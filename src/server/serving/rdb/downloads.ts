@@ -10,7 +10,7 @@ import {
   UNREAD_MS_MAX,
 } from "../../redis/session/rdb-source.ts";
 import { Download, type DownloadParts } from "./download.ts";
-import { KEPT_SHARE } from "./encode-snapshot.ts";
+import { KEPT_SHARE } from "./encode-rdb.ts";
 
 /**
  * The most downloads that may be active at once. With more, each would be slower, and would keep

@@ -10,8 +10,8 @@ import type { EventSink } from "#core/engine/key-events.ts";
 import type { ReadEntry } from "#core/entries/formats/reading.ts";
 import { formatVersion } from "#core/entries/formats/version.ts";
 import { storedKey } from "#core/entries/keys/databases.ts";
+import { ListedMoment } from "#core/entries/moments/listed-moment.ts";
 import { planRepair } from "#core/entries/repair/repair.ts";
-import { ReadView } from "#core/replication/follower/read-view.ts";
 import { toProcessBytes } from "#core/replication/resources/memory-units.ts";
 import {
   FLUSH_OPTIONS,
@@ -20,7 +20,7 @@ import {
 } from "#server/redis/commands/keys/flush-call.ts";
 import { callBy } from "#server/redis/commands/toolkit/plans.ts";
 import { createInterpreter } from "#server/redis/interpreter/interpreter.ts";
-import { Snapshot } from "#server/redis-files/snapshot.ts";
+import { SavedMoment } from "#server/redis-files/saved-moment.ts";
 import { kvErrorOf } from "../../../support/checks/kv-error.ts";
 import { MemoryCluster } from "../../../support/in-process/memory-cluster.ts";
 import { operationsOf, redisServer } from "./redis-leader.ts";
@@ -181,9 +181,9 @@ test("a save and a local backup during a sweep have none of the old keys", async
   const firstEntries = Array.from({ length: 4 }, () => begun.next().value);
   await flush();
   await ask("SET b 2");
-  using snapshot = new Snapshot(group.leader.node.group.replica, 0);
+  using moment = new SavedMoment(group.leader.node.group.replica, 0);
   await ask("SET a 3");
-  const saved = [...snapshot.records()].filter((record) => record !== undefined);
+  const saved = [...moment.records()].filter((record) => record !== undefined);
   expect(saved).toMatchObject([
     { db: 0, key: "b" },
     { db: 1, key: "a" },
@@ -221,9 +221,9 @@ test("unread downloads and watches delay no reclaiming, and keep only what they 
   const { replica } = group.leader.node.group;
   await group.outcome(service.streamBackup());
   service.watch({ prefix: "", after: undefined });
-  using earlier = new Snapshot(replica, 0);
+  using earlier = new SavedMoment(replica, 0);
   await flush();
-  using later = new Snapshot(replica, 0);
+  using later = new SavedMoment(replica, 0);
   await sweep();
   await group.untilHolds(() => replica.collections.members === 0);
   expect(earlier.keptBytes).toBeGreaterThan(4_000);
@@ -258,11 +258,11 @@ test("a follower's view during catch-up has the marks of its own moment", async 
   const { group, flush } = await startGroup();
   await group.untilEqual();
   const { replica } = group.follower(0).node.group;
-  const before = new ReadView(replica, replica.newest);
+  const before = new ListedMoment(replica);
   await flush();
   await group.untilEqual();
-  const after = new ReadView(replica, replica.newest);
-  const listed = (view: ReadView) => restored(view.walk({ prefix: "", after: null }));
+  const after = new ListedMoment(replica);
+  const listed = (view: ListedMoment) => restored(view.walk({ prefix: "", after: null }));
   expect(before.get("a")?.value).toBe("1");
   expect(listed(before)).toEqual(["a", "b", "tag"]);
   expect(after.get("a")).toBeUndefined();

@@ -5,7 +5,7 @@ import { FlushSweep } from "#core/engine/flush/sweep.ts";
 import { SURVIVORS_MAX } from "#core/entries/flush-survivors.ts";
 import { storedKey } from "#core/entries/keys/databases.ts";
 import type { NodeSettings } from "#core/replication/options.ts";
-import { Snapshot } from "#server/redis-files/snapshot.ts";
+import { SavedMoment } from "#server/redis-files/saved-moment.ts";
 import { keptStorages } from "../../../support/in-process/kept-storages.ts";
 import { FlushingGroup } from "./flushing-group.ts";
 
@@ -274,11 +274,11 @@ describe("a single node", () => {
     const { node } = await start();
     holdSweep();
     {
-      using snapshot = new Snapshot(node.replica, 0);
+      using moment = new SavedMoment(node.replica, 0);
       await node.flush();
       await storeEachForm(node, 0);
       expect(node.replica.keys).toBe(307);
-      expect([...snapshot.records()].filter((it) => it && "key" in it)).toHaveLength(301);
+      expect([...moment.records()].filter((it) => it && "key" in it)).toHaveLength(301);
     }
     await node.ask("SET old:1 2");
     expect(node.replica.keys).toBe(7);

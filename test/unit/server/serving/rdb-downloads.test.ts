@@ -64,7 +64,7 @@ test("the replaced entries of all downloads share a quarter of the memory", asyn
   expect(await outcomeOf(ids[7] as string)).toEqual(failure("do not fit in memory"));
 });
 
-test("nothing is sent before the writes in the snapshot are committed", async () => {
+test("nothing is sent before the writes in the file are committed", async () => {
   const { group, pass, open, read, outcomeOf } = await setUp(0);
   await group.outcome(group.leader.service.configure({ minDelayMs: 1_000, maxDelayMs: 1_000 }));
   const written = group.write("pending", "1");

@@ -4,7 +4,7 @@ import { compileKeyGlob, prefixOfGlob } from "#base/keyspace/glob.ts";
 import { UNSTOPPABLE } from "#base/scheduling/time-slice.ts";
 import { storedKey } from "#core/entries/keys/databases.ts";
 import { storedPrefix } from "#core/entries/keys/internal-keys.ts";
-import { KeysAtStart } from "#core/entries/keys-at-start.ts";
+import { KeysAtStart } from "#core/entries/moments/keys-at-start.ts";
 import { syntaxError } from "../../resp/errors.ts";
 import type { Args } from "../../resp/parser.ts";
 import {
@@ -166,7 +166,7 @@ async function walk(client: Client, range: Range, take: (page: readonly string[]
     await takeMatches(atStart?.corrected(listed, after) ?? listed);
     if (after === null || left <= 0) break;
   }
-  if (atStart !== undefined) await takeMatches(atStart.deleted());
+  for (const deleted of atStart?.deleted(PAGE_MAX) ?? []) await takeMatches(deleted);
   return after;
 }
 

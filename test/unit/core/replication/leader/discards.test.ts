@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import type { WatchEvent } from "#core/contracts/requests/watch.ts";
 import type { Interpreter } from "#core/engine/interpreter.ts";
 import { toProcessBytes } from "#core/replication/resources/memory-units.ts";
-import { Snapshot } from "#server/redis-files/snapshot.ts";
+import { SavedMoment } from "#server/redis-files/saved-moment.ts";
 import { heldAfter } from "../../../../support/checks/held-after.ts";
 import { kvErrorOf } from "../../../../support/checks/kv-error.ts";
 import { keptStorages } from "../../../../support/in-process/kept-storages.ts";
@@ -125,10 +125,10 @@ test("a save that begins in the turn of an eviction keeps the keys of its moment
   evicted.length = 0;
   const written = write();
   const { keys } = node.replica;
-  using snapshot = new Snapshot(node.replica, 0);
+  using moment = new SavedMoment(node.replica, 0);
   await written;
   expect(evicted).not.toBeEmpty();
-  expect([...snapshot.records()].filter((it) => it && "key" in it)).toHaveLength(keys);
+  expect([...moment.records()].filter((it) => it && "key" in it)).toHaveLength(keys);
 });
 
 test("the members of an evicted collection are deleted", async () => {

@@ -12,7 +12,7 @@ import { toProcessBytes } from "#core/replication/resources/memory-units.ts";
 import { FLUSH_OPTIONS } from "#server/redis/commands/keys/flush-call.ts";
 import { callBy } from "#server/redis/commands/toolkit/plans.ts";
 import { createInterpreter } from "#server/redis/interpreter/interpreter.ts";
-import { Snapshot } from "#server/redis-files/snapshot.ts";
+import { SavedMoment } from "#server/redis-files/saved-moment.ts";
 import { times } from "../../../../redis/wire.ts";
 import { kvErrorOf } from "../../../../support/checks/kv-error.ts";
 import { keptStorages } from "../../../../support/in-process/kept-storages.ts";
@@ -347,7 +347,7 @@ describe("a write that has to wait for reclaiming", () => {
   test("waits for a save that holds up reclaiming, and the save keeps its members", async () => {
     const { group, ask, send, pause, fill, fillHash } = await startGroup({}, SINGLE);
     await fillHash();
-    using save = new Snapshot(group.leader.node.group.replica, 0);
+    using save = new SavedMoment(group.leader.node.group.replica, 0);
     save.holdReclaimingAbove(UNIT.length);
     await ask("DEL", "old");
     await fill(90);

@@ -1,9 +1,9 @@
-/** Encodes a snapshot as an RDB file, in steps between which clients are served. */
+/** Encodes a moment as an RDB file, in steps between which clients are served. */
 
 import type { YoungGarbage } from "#base/memory/young-garbage.ts";
 import type { Node } from "#core/replication/node/node.ts";
 import { RdbWriter, type RdbWriterOptions, type WrittenRdb } from "../../redis-files/rdb/write.ts";
-import type { Snapshot } from "../../redis-files/snapshot.ts";
+import type { SavedMoment } from "../../redis-files/saved-moment.ts";
 
 /** How many bytes of garbage result from encoding one byte. */
 const GARBAGE = 6;
@@ -13,7 +13,7 @@ const GARBAGE = 6;
  */
 const STEP_BYTES_MAX = 1024 * 1024;
 /**
- * A snapshot keeps the old values of overwritten keys. These are the limits on that memory, as
+ * A moment keeps the old values of overwritten keys. These are the limits on that memory, as
  * fractions of the memory limit. Above `hurrying`, the encoder stops pausing. Above `most`, the
  * encoding must be aborted.
  */
@@ -29,8 +29,8 @@ export interface EncodingOptions extends RdbWriterOptions {
   afterStep(): Promise<void> | undefined;
 }
 
-export async function encodeSnapshot(
-  snapshot: Snapshot,
+export async function encodeRdb(
+  moment: SavedMoment,
   options: EncodingOptions,
 ): Promise<WrittenRdb> {
   const { node, garbage, signal, isUrgent } = options;
@@ -43,11 +43,11 @@ export async function encodeSnapshot(
     garbage?.made(GARBAGE * (writer.plainBytes - countedBytes));
     countedBytes = writer.plainBytes;
     await options.afterStep();
-    if (snapshot.keptBytes > KEPT_SHARE.hurrying * node.memory.limitBytes) slice = hurried;
+    if (moment.keptBytes > KEPT_SHARE.hurrying * node.memory.limitBytes) slice = hurried;
     await slice.next();
   }
-  for (const record of snapshot.records()) {
-    if (record !== undefined) writer.add(record, snapshot.shape);
+  for (const record of moment.records()) {
+    if (record !== undefined) writer.add(record, moment.shape);
     if (writer.isFull) for (const _ of writer.flush()) if (slice.over) await endStep();
     if (slice.over || writer.plainBytes >= countedBytes + STEP_BYTES_MAX) await endStep();
   }

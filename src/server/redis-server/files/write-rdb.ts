@@ -1,11 +1,11 @@
-/** Writes a snapshot as RDB files, in steps between which clients are served. */
+/** Writes a moment as RDB files, in steps between which clients are served. */
 import type { FileHandle } from "node:fs/promises";
 import { writeBack } from "#base/files/drive.ts";
 import { moreProcessMemory } from "#base/text/terms.ts";
 import type { RdbWriterOptions } from "../../redis-files/rdb/write.ts";
-import type { Snapshot } from "../../redis-files/snapshot.ts";
+import type { SavedMoment } from "../../redis-files/saved-moment.ts";
 import type { ExtensionParts } from "../../serving/extension.ts";
-import { encodeSnapshot, KEPT_SHARE } from "../../serving/rdb/encode-snapshot.ts";
+import { encodeRdb, KEPT_SHARE } from "../../serving/rdb/encode-rdb.ts";
 import type { Values } from "../config/read.ts";
 import { disk } from "./disk.ts";
 import { SaveError } from "./errors.ts";
@@ -29,9 +29,9 @@ export interface WritingParts extends RoomParts, Pick<ExtensionParts, "garbage">
   readonly isUrgent: boolean;
 }
 
-/** Writes the snapshot to each path, and resolves to the size of one file. The caller must sync. */
-export async function writeSnapshot(
-  snapshot: Snapshot,
+/** Writes the moment to each path, and resolves to the size of one file. The caller must sync. */
+export async function writeRdb(
+  moment: SavedMoment,
   paths: readonly string[],
   options: WritingParts & Pick<RdbWriterOptions, "dialect" | "loadedVersion" | "auxiliary">,
 ): Promise<number> {
@@ -64,12 +64,12 @@ export async function writeSnapshot(
     synced = written;
   }
   function afterStep(): Promise<void> | undefined {
-    const keptShare = snapshot.keptBytes / node.memory.processLimitBytes;
+    const keptShare = moment.keptBytes / node.memory.processLimitBytes;
     if (keptShare > KEPT_SHARE.most) throw tooManyChanges();
     return encoded >= written + WRITE_BYTES ? flush() : undefined;
   }
   const encoding = { node, garbage, signal, isUrgent, dialect, loadedVersion, auxiliary };
-  const { header } = await encodeSnapshot(snapshot, { ...encoding, compresses, write, afterStep });
+  const { header } = await encodeRdb(moment, { ...encoding, compresses, write, afterStep });
   await flush();
   if (!fits) throw noRoomFor("A save", files.length * written, options);
   if (header !== undefined) await writeAll(files, [header], 0);
