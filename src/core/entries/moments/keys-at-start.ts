@@ -5,6 +5,7 @@
 
 import type { Entry } from "../formats/entry.ts";
 import { isTombstone } from "../formats/packed-entry.ts";
+import type { ReadEntry } from "../formats/reading.ts";
 import { clientKey, databaseOf, storedKey } from "../keys/databases.ts";
 import { covers } from "../keys/internal-keys.ts";
 import { compareKeys } from "../keys/key-order.ts";
@@ -15,6 +16,7 @@ import { Moment, nameOnly } from "./moment.ts";
 export class KeysAtStart extends Moment {
   readonly #clockMs: number;
   readonly #prefixes: readonly string[];
+  readonly #database: number;
   /** The last key that the listing has passed. */
   #after: string | null = null;
 
@@ -23,12 +25,12 @@ export class KeysAtStart extends Moment {
     super(replica);
     this.#clockMs = clockMs;
     this.#prefixes = prefixes;
+    this.#database = databaseOf(prefixes[0] ?? "");
   }
 
-  /** Returns the next page without the keys that are new. `next` is as in `ListPage`. */
-  corrected(page: readonly string[], next: string | null): readonly string[] {
-    const database = databaseOf(this.#prefixes[0] ?? "");
-    const old = this.hasChanged ? page.filter((key) => this.#pass(storedKey(database, key))) : page;
+  /** Returns the next page's keys, without the new ones. `next` is as in `ListPage`. */
+  corrected(page: readonly ReadEntry[], next: string | null): string[] {
+    const old = page.filter((item) => this.#pass(item)).map(({ key }) => key);
     this.#after = next;
     if (next === null) this[Symbol.dispose]();
     return old;
@@ -54,12 +56,11 @@ export class KeysAtStart extends Moment {
   }
 
   /** Returns whether a listed key existed at the start, and drops its copy. */
-  #pass(key: string): boolean {
-    const copy = this.kept.find(key);
-    if (copy === NO_RECORD) {
-      const number = this.live.find(key);
-      return number !== NO_RECORD && this.shows(this.live.records.packed(number));
-    }
+  #pass(item: ReadEntry): boolean {
+    const key = storedKey(this.#database, item.key);
+    const copy = this.kept.size === 0 ? NO_RECORD : this.kept.find(key);
+    // The item has the version that clients see, which is never older than the key's creation.
+    if (copy === NO_RECORD) return !this.isNew(item);
     const existed = !this.kept.records.isTombstone(copy);
     this.kept.remove(copy);
     return existed;

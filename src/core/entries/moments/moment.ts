@@ -28,7 +28,6 @@ export class Moment implements Disposable {
   /** The earlier entries of keys that have changed, in no order. */
   protected readonly kept = new EntryStore();
   protected readonly flushMarks: FlushMarks | undefined;
-  protected hasChanged = false;
   readonly #stopListening: () => void;
   #newest: number;
   #hasLateEntries = false;
@@ -76,14 +75,14 @@ export class Moment implements Disposable {
   protected earlier(current: Entry, values = true): Entry {
     const { key } = current;
     const number = this.kept.find(key);
-    if (number === NO_RECORD) return this.#isNew(current) ? absent(key) : current;
+    if (number === NO_RECORD) return this.isNew(current) ? absent(key) : current;
     const { records } = this.kept;
     return values ? records.entry(number, key) : records.withoutValue(number, key);
   }
 
   /** Whether the moment has this entry of the replica, and no flush hides it. */
   protected shows(current: Entry): boolean {
-    if (this.#isNew(current) || this.flushMarks?.hides(current)) return false;
+    if (this.isNew(current) || this.flushMarks?.hides(current)) return false;
     return !this.#hasLateEntries || this.kept.findFor(current) === NO_RECORD;
   }
 
@@ -102,20 +101,19 @@ export class Moment implements Disposable {
 
   /** See ChangeListener. */
   protected changing(number: number, next: Entry | undefined): void {
-    this.hasChanged = true;
     if (number !== NO_RECORD) {
       const current = this.live.records.packed(number);
       const isDropped = next === undefined && isTombstone(current);
       const copy = !isDropped && this.shows(current) ? this.copyOf(current, number) : undefined;
       if (copy !== undefined) this.keep(copy);
     }
-    if (next === undefined || this.#isNew(next)) return;
+    if (next === undefined || this.isNew(next)) return;
     this.#hasLateEntries = true;
     this.keep(absent(next.key));
   }
 
   /** A manually inserted entry has no place in the sequence, and so is always late. */
-  #isNew({ epoch, sequence }: Version): boolean {
+  protected isNew({ epoch, sequence }: Version): boolean {
     return epoch > 0 && sequence > this.#newest;
   }
 }

@@ -154,8 +154,8 @@ test("corrected pages have each key that was live at the start once", () =>
       const page: Entry[] = world.replica.walkStored({ prefix, after }).take(2).toArray();
       after = page[1]?.key ?? null;
       world.advance();
-      const keys = page.filter((it) => isLive(it) && !marks?.hides(it)).map(({ key }) => key);
-      listed.push(...atStart.corrected(keys, after));
+      const items = page.filter((it) => isLive(it) && !marks?.hides(it));
+      listed.push(...atStart.corrected(items, after));
     } while (after !== null);
     listed.push(...world.read(atStart.deleted(2)).flat());
     const expected = world.keys.filter(
@@ -215,7 +215,7 @@ test("KEYS copies no values, and drops each copy once it has listed the key", ()
   using atStart = new KeysAtStart(replica, 0, [""]);
   replica.apply(set("large", 2));
   expect(atStart.keptBytes).toBeWithin(1, 100);
-  expect(atStart.corrected(["large"], "large")).toEqual(["large"]);
+  expect(atStart.corrected([set("large", 2)], "large")).toEqual(["large"]);
   replica.apply(set("large", 3));
   expect(atStart.keptBytes).toBe(0);
 });

@@ -160,10 +160,9 @@ async function walk(client: Client, range: Range, take: (page: readonly string[]
     const limit = Math.min(left, PAGE_MAX);
     const page = await keyspace.list(database, { prefix, after, limit, values: false });
     const items = page.items.filter((item) => type === undefined || typeNameOf(item) === type);
-    const listed = items.map(({ key }) => key);
     after = page.next;
     left -= page.items.length;
-    await takeMatches(atStart?.corrected(listed, after) ?? listed);
+    await takeMatches(atStart?.corrected(items, after) ?? items.map(({ key }) => key));
     if (after === null || left <= 0) break;
   }
   for (const deleted of atStart?.deleted(PAGE_MAX) ?? []) await takeMatches(deleted);
