@@ -5,7 +5,7 @@ import { runAtOnce } from "#base/scheduling/time-slice.ts";
 import { memberKey, prefixOf } from "#core/entries/collections/member-entry.ts";
 import { collectionId, formatMetadata } from "#core/entries/collections/metadata.ts";
 import { FLUSH_KEY, FlushMarks } from "#core/entries/flush-marks.ts";
-import type { Entry, Write } from "#core/entries/formats/entry.ts";
+import type { DecodedWrite, Entry } from "#core/entries/formats/entry.ts";
 import { compareVersions } from "#core/entries/formats/version.ts";
 import { isInternal } from "#core/entries/keys/internal-keys.ts";
 import { KeysAtStart } from "#core/entries/moments/keys-at-start.ts";
@@ -31,11 +31,11 @@ const anyStoredKey = fc.oneof(anyKey, anyMemberKey, fc.constant(FLUSH_KEY));
 const anyValue = fc.nat(999).map(String);
 
 /** Each hash has a key of its own, which may also hold a string. */
-const anyHash = fc.nat(IDS.length - 1).map((at): Write => {
+const anyHash = fc.nat(IDS.length - 1).map((at): DecodedWrite => {
   const value = formatMetadata({ id: IDS[at]!, size: 1, bytes: 1, extra: "" });
   return { key: KEYS[2 * at]!, value, type: "hash" };
 });
-const anyWrite = fc.oneof<fc.Arbitrary<Write>[]>(
+const anyWrite = fc.oneof<fc.Arbitrary<DecodedWrite>[]>(
   fc.record({ key: anyKey, value: anyValue, expiresAtMs: fc.constantFrom(undefined, 500, 5_000) }),
   fc.record({ key: anyKey, value: anyValue }),
   anyHash,
@@ -45,7 +45,9 @@ const anyWrite = fc.oneof<fc.Arbitrary<Write>[]>(
 );
 const anyFlush = fc
   .constantFrom("", "a", "b/")
-  .map((prefix): Write => ({ key: FLUSH_KEY, value: FlushMarks.format([prefix], undefined) }));
+  .map(
+    (prefix): DecodedWrite => ({ key: FLUSH_KEY, value: FlushMarks.format([prefix], undefined) }),
+  );
 
 /** A write has its place in the sequence, and arrives up to `delay` events later. */
 const anyEvent = fc.record({
@@ -228,4 +230,19 @@ test("a listed moment shows a manual entry at once, also over an earlier one", (
   moment.putManually(manual(2));
   replica.apply(manual(2));
   expect([...moment.walk(ALL)]).toMatchObject([manual(2)]);
+});
+
+test("a saved moment has a whole hash that is deleted and cleaned up between its parts", () => {
+  const replica = new Replica();
+  const id = IDS[0]!;
+  const members = Array.from({ length: 5_000 }, (_, at) => memberKey(prefixOf(id), String(at)));
+  const metadata = formatMetadata({ id, size: members.length, bytes: 25_000, extra: "" });
+  replica.apply({ ...set("hash", 1, metadata), type: "hash" });
+  for (const key of members) replica.apply({ ...set(key, 1), type: "bytes" });
+  using moment = new SavedMoment(replica, 0);
+  const records = moment.records();
+  const first = records.next().value;
+  expect(first).toMatchObject({ isFirst: true, isLast: false });
+  for (const key of ["hash", ...members]) replica.apply({ ...set(key, 2), value: undefined });
+  expect(contentsOf([first, ...records])).toHaveLength(1 + members.length);
 });
