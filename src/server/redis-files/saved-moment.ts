@@ -145,7 +145,7 @@ export class SavedMoment extends Moment {
   }
 }
 
-/** Reads a page of entries. Returns those that `isShown` accepts, and the page's end as a sort key. */
+/** Reads a page of members. Returns those that `isShown` accepts, and the sort key of its end. */
 function pageOf(
   index: CollectionIndex,
   from: string,
