@@ -1,4 +1,5 @@
 /** Writes the contents of a backup or an archive into a store that has no keys. */
+import { setImmediate } from "node:timers/promises";
 import { CommandError, EXIT } from "#base/process/exit-code.ts";
 import { kvnodeAtNode } from "#base/text/terms.ts";
 import { count, Progress, printNote } from "../io/output.ts";
@@ -83,7 +84,10 @@ async function writeKeys(writer: BulkWriter, restored: Restored): Promise<number
         await writer.add(operation);
       }
       if (isGone) expired += 1;
-      if (++done % 1_000 === 0) progress.show(done, " keys restored");
+      if (++done % 1_000 !== 0) continue;
+      progress.show(done, " keys restored");
+      // A long run of expired keys would otherwise let the batches in flight time out.
+      await setImmediate();
     }
     await writer.end();
   } finally {
