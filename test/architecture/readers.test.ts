@@ -4,7 +4,7 @@ import { filesIn, linesWhere } from "./sources.ts";
 
 /** The ways to read an entry even if it is hidden, and to judge it without the replica. */
 const READS_STORED = [
-  /\.(getStored|storedHeader|walkStored|currentFor|headersAbove)\b|\b[fF]lushMarks\b/,
+  /\.(getStored|storedHeader|walkStored|currentFor|headersAbove)\b|\b[fF]lushes\b/,
   /\.(ranks|evictable|expiredKeys)\(/,
   // Other classes have methods with these names too.
   /[rR]eplica\??\.(all|sorted|above|scan|listen|blocks)\(/,
@@ -12,7 +12,8 @@ const READS_STORED = [
 
 /** Paths below src. Whoever adds one must keep hidden keys from clients in some other way. */
 const ALLOWED = [
-  // The replica itself. Its moments and the walk of a local backup apply the marks of their start.
+  // The replica itself. Its moments and the walk of a local backup apply the flushes of their
+  // start.
   "core/entries/",
   // Replication and storage copy hidden entries like any other.
   "core/replication/bug-effects.ts",
@@ -33,9 +34,9 @@ const ALLOWED = [
   "core/engine/growth.ts",
   "core/replication/group/group-cache.ts",
   "core/routing/prefixes/delete-batch.ts",
-  // It reads an earlier state, and applies the marks of that state.
+  // It reads an earlier state, and applies the flushes of that state.
   "core/watching/",
-  // It writes the marks.
+  // It writes the flush entry.
   "core/engine/view.ts",
   // Its ranks include hidden keys, which it passes with `hiddenFrom`.
   "core/engine/key-listing.ts",

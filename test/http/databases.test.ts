@@ -51,9 +51,11 @@ describe.each(["group", "cluster"] as const)("in a %s", (kind) => {
 
   beforeAll(async () => {
     store = await STARTS[kind]();
-    // Each partition's leader must have the upgrade marker.
+    // Each partition's leader must have the feature level.
     for (let at = 0; at < 30; at++) {
-      await waitUntil(async () => (await put(1, `k${at}`)).status === 200, { what: "the marker" });
+      await waitUntil(async () => (await put(1, `k${at}`)).status === 200, {
+        what: "the feature level",
+      });
     }
     await ask("DELETE /kv?all=true&db=1");
     await replicated();

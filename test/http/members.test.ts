@@ -14,7 +14,7 @@ const group = await startHttpGroup({ followers: 1, writeQuorum: 1 });
 const members = `${group.followers[0]!.url}/members`;
 await call("PUT", `${group.leader.url}/kv/a`, { value: 1 });
 const isUpgraded = async () => (await call("GET", `${group.leader.url}/status`)).body.upgraded;
-await waitUntil(isUpgraded, { what: "the upgrade marker" });
+await waitUntil(isUpgraded, { what: "the feature level" });
 afterAll(() => Promise.all([group, ...extra].map((each) => each.stop())));
 
 function startEmpty(id: string): HttpNode {

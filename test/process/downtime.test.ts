@@ -26,7 +26,7 @@ const onDisk = () => ({ DATA_DIR: join(directory(), "data"), LOG_FORMAT: "json" 
 async function writeAndSwitchOff(all: readonly GroupNode[], { url }: GroupNode) {
   for (const node of all) {
     const isUpgraded = () => logged(node, "upgrade.complete").length > 0;
-    await waitUntil(isUpgraded, { what: `the upgrade marker at ${node.url}` });
+    await waitUntil(isUpgraded, { what: `the feature level at ${node.url}` });
   }
   const put = async (key: string, ttlMs: number) => {
     const { status } = await call("PUT", `${url}/kv/${key}`, { value: 1, ttl: `${ttlMs}ms` });

@@ -24,7 +24,7 @@ beforeAll(async () => {
   ({ leader, follower } = await nodes.pair({ ...access, ...lagging, SLOWLOG_THRESHOLD: "0ms" }));
   using wire = await dialAs("write");
   await wire.ask("SELECT 1");
-  await waitUntil(async () => (await wire.ask("SET a 1")) === OK, { what: "the upgrade marker" });
+  await waitUntil(async () => (await wire.ask("SET a 1")) === OK, { what: "the feature level" });
 });
 
 test("after FLUSHDB, a lagging follower shows the connection none of the keys", async () => {
@@ -115,7 +115,7 @@ test("a backup restores every database into a cluster, where the commands take -
   await restored.ask("SELECT 9");
   for (let at = 0; at < 30; at++) {
     await waitUntil(async () => (await restored.ask(`SET k${at} 1`)) === OK, {
-      what: "the marker",
+      what: "the feature level",
     });
   }
   await restored.ask("FLUSHDB");

@@ -1,4 +1,4 @@
-/** Flushes beside other clients on real nodes, as one batch and with a mark and a sweep. */
+/** Flushes beside other clients on real nodes, as one batch and with a flush entry and a sweep. */
 import { describe, expect, test } from "bun:test";
 import { join } from "node:path";
 import { readRdbFile } from "../support/data/rdb-files.ts";

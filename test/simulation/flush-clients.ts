@@ -34,8 +34,18 @@ const CONCLUDING_MS = 60_000;
 const DATABASE = 9;
 const PAGES = ["page-a", "page-b", "page-c"];
 
-/** `mark` is a flush that is treated as too large for one batch. */
-const KINDS = ["write", "write", "write", "read", "read", "read", "flush", "mark", "mark"] as const;
+/** `sweep` is a flush that is treated as too large for one batch. */
+const KINDS = [
+  "write",
+  "write",
+  "write",
+  "read",
+  "read",
+  "read",
+  "flush",
+  "sweep",
+  "sweep",
+] as const;
 export type FlushRequest = (typeof KINDS)[number];
 
 type Parts = Readonly<{ service: KvService; node: Node }>;
@@ -93,7 +103,8 @@ export class FlushClients<M extends NodeMachine> {
       const process = world.machines[from]?.process as ProcessOf<M> | undefined;
       const replica = process && this.#partsOf(process).node.groups.get(0)?.replica;
       if (process === undefined || replica === undefined) return;
-      // Until it is synced, a follower may have a lost mark beside the next leader's entries.
+      // Until it is synced, a follower may have a lost flush entry beside the next leader's
+      // entries.
       if (message.ack.synced && !countsRightly(replica, DATABASE)) {
         world.broken("flush", `${process.name} miscounts the keys of a flushed database`);
       }
@@ -106,7 +117,9 @@ export class FlushClients<M extends NodeMachine> {
     return { [Symbol.dispose]: () => world.listeners.splice(world.listeners.indexOf(check), 1) };
   }
 
-  /** Called when the faults have healed. Every sweep and mark must end, and leave no old key. */
+  /**
+   * Called when the faults have healed. Every sweep and flush entry must end, and leave no old key.
+   */
   conclude(): void {
     if (!this.#isUsed) return;
     let [isDone, isAsking] = [false, false];
@@ -126,10 +139,10 @@ export class FlushClients<M extends NodeMachine> {
     if (!this.#world.pollUntil(isConcluded, CONCLUDING_MS)) {
       this.#world.broken("flush", "a sweep does not end after the faults have healed");
     }
-    const leadsWithMark = (process: ProcessOf<M>) =>
-      this.#partsOf(process).node.groups.get(0)?.leader?.replica.flushMarks !== undefined;
-    if (!this.#world.pollUntil(() => !this.#world.processes.some(leadsWithMark), CONCLUDING_MS)) {
-      this.#world.broken("flush", "a mark does not end after the faults have healed");
+    const leadsWithFlush = (process: ProcessOf<M>) =>
+      this.#partsOf(process).node.groups.get(0)?.leader?.replica.flushes !== undefined;
+    if (!this.#world.pollUntil(() => !this.#world.processes.some(leadsWithFlush), CONCLUDING_MS)) {
+      this.#world.broken("flush", "a flush entry does not end after the faults have healed");
     }
     this.#checking?.[Symbol.dispose]();
   }
@@ -137,7 +150,7 @@ export class FlushClients<M extends NodeMachine> {
   ask(slot: number, kind: FlushRequest, ended: Ended = () => {}): void {
     if (kind === "write") this.#write(slot, ended);
     else if (kind === "read") this.#read(slot, ended);
-    else this.#flush(slot, kind === "mark" ? 0 : this.#keys.length, ended);
+    else this.#flush(slot, kind === "sweep" ? 0 : this.#keys.length, ended);
   }
 
   /** A client stays with a node that answers. */
@@ -147,8 +160,9 @@ export class FlushClients<M extends NodeMachine> {
       if (!this.#isWorking) return;
       const kind = pick(random, KINDS);
       this.ask(slot, kind, (answer) => this.#next(answer && slot));
-      // These few keys are swept at once, so only a request that waits for the mark meets them.
-      if (kind === "mark") this.ask(slot, "write", () => this.ask(slot, "read"));
+      // These few keys are swept at once, so only a request that waits for the flush entry meets
+      // them.
+      if (kind === "sweep") this.ask(slot, "write", () => this.ask(slot, "read"));
     });
   }
 
@@ -166,7 +180,7 @@ export class FlushClients<M extends NodeMachine> {
   #flush(slot: number, keysMax: number, ended: Ended): void {
     const earlier = new Set(this.#applied);
     this.#flushesInDoubt += 1;
-    const options = [FLUSH_OPTIONS.mayMark, `${keysMax}`, `${keysMax}`];
+    const options = [FLUSH_OPTIONS.mayHide, `${keysMax}`, `${keysMax}`];
     this.#send(slot, [callOf(options, true)], (answer, isRefused) => {
       if (answer !== undefined || isRefused) this.#flushesInDoubt -= 1;
       if (answer !== undefined) {

@@ -346,7 +346,7 @@ const UNIX_TIMES: Sample = {
 };
 
 /**
- * These need feature level 7. A flush mark lasts only until its sweep ends, so it is among the
+ * These need feature level 7. A flush entry lasts only until its sweep ends, so it is among the
  * states of states.ts instead.
  */
 const DUMPS_AND_FLUSHES: Sample = {

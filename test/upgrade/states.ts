@@ -42,7 +42,7 @@ const SIZES = byTier({ all: [5, 70, 520], long: [5, 60, 70, 130, 500, 600] });
 /** The tag keeps the keys in one partition. */
 const flushedKeys = (count: number) => times(count, (index) => `{flushed}${index}`);
 /** More than a single node or a group deletes in one batch. */
-const MARKED_KEYS = flushedKeys(20_100);
+const SWEPT_KEYS = flushedKeys(20_100);
 /** In later stages, more entries survive a flush than a node copies into a new store. */
 const LAST_STAGE_WITH_DROP = byTier({ all: 1, long: 0 });
 
@@ -220,25 +220,27 @@ export const STATES: Readonly<Record<string, State>> = {
   "a store that a single node has dropped after a flush": {
     async enter({ number, release, fleet, entry, write }) {
       if (fleet.places.length > 1 || release === "0.9" || number > LAST_STAGE_WITH_DROP) return;
-      await write(9, ["FLUSHDB", ...toStore(MARKED_KEYS)]);
-      // Wait for the reply. A digest that begins before the mark's commit would prevent the drop.
+      await write(9, ["FLUSHDB", ...toStore(SWEPT_KEYS)]);
+      // Wait for the reply. A digest that begins before the flush entry's commit would prevent the
+      // drop.
       await write(9, ["FLUSHDB"]);
       // A digest includes hidden keys.
       const { body } = await untilStatus(200, "GET", `${entry.url}/digest`);
-      expect(body.keys).toBeLessThan(MARKED_KEYS.length / 2);
-      await write(9, [`SET ${MARKED_KEYS[0]} ${number}`]);
+      expect(body.keys).toBeLessThan(SWEPT_KEYS.length / 2);
+      await write(9, [`SET ${SWEPT_KEYS[0]} ${number}`]);
     },
   },
 
   // This state lasts only until its sweep ends, so it must stay the last.
-  "a flush mark": {
+  "a flush entry": {
     async enter({ number, fleet, entry, write }) {
       const isSingle = fleet.places.length === 1;
       const isChosenStage = number === 1;
-      // A cluster needs ten times as many keys for a mark, and three nodes store those of a group.
+      // A cluster needs ten times as many keys for a flush entry, and three nodes store those of a
+      // group.
       const isDue = LONG_SUITE ? isSingle || isChosenStage : isSingle && isChosenStage;
       if (!isDue) return;
-      const keys = fleet.isPartitioned ? flushedKeys(200_100) : MARKED_KEYS;
+      const keys = fleet.isPartitioned ? flushedKeys(200_100) : SWEPT_KEYS;
       await write(8, ["FLUSHDB"]);
       // Beside a watcher, a single node sweeps its store instead of dropping it.
       const watch = await fetch(`${entry.url}/watch?prefix=unused`);

@@ -112,7 +112,7 @@ export class Batch implements Waiter, KeyFilter, OpenBatch {
   #ownKeys: ReadonlySet<string> | undefined;
   #needsClock = false;
   /** The key prefixes that a flush in this batch hides. The flush must be the last write. */
-  #markedPrefixes: View["markedPrefixes"];
+  #flushedPrefixes: View["flushedPrefixes"];
   /**
    * Whether each writer only sets or deletes one text value. Such writes do not create the group's
    * metadata entry, so that entry may be missing.
@@ -160,7 +160,7 @@ export class Batch implements Waiter, KeyFilter, OpenBatch {
    */
   accepts(request: Request): boolean {
     if (this.#writes === undefined) return true;
-    if (this.#bytes > BYTES_MAX || this.#markedPrefixes || !request.mayJoin) return false;
+    if (this.#bytes > BYTES_MAX || this.#flushedPrefixes || !request.mayJoin) return false;
     const writes = this.#writes;
     // Plain writes to different keys must not share a batch. An election preserves a version that
     // two keys share only if the group has a metadata entry, and plain writes do not create that
@@ -331,7 +331,7 @@ export class Batch implements Waiter, KeyFilter, OpenBatch {
     if (INJECTED_BUG === "record-apart") proposeBeforeRecord(items, this.#leader);
     if (INJECTED_BUG === "chunk-apart") proposeFirstChunk(items, this.#leader);
     this.#sequence = this.#leader.propose(items, this);
-    if (this.#markedPrefixes) this.#parts.sweep.marked();
+    if (this.#flushedPrefixes) this.#parts.sweep.proposed();
     this.#traces?.forEach((trace, key) => {
       trace.sequence = this.#sequence;
       this.#parts.traced.set(key, this.#sequence);
@@ -381,7 +381,7 @@ export class Batch implements Waiter, KeyFilter, OpenBatch {
       this.#needsClock ||= !this.#parts.clock.isCommitted(view.clockMs);
     }
     this.#evictBytes += evictBytes;
-    this.#markedPrefixes = view.markedPrefixes;
+    this.#flushedPrefixes = view.flushedPrefixes;
     this.#pending?.endRequest(true);
     this.#parts.waiters.written(view.writes.items);
     this.#parts.events.written(view.writes, view.events);
@@ -389,7 +389,7 @@ export class Batch implements Waiter, KeyFilter, OpenBatch {
     if (view.expiredKeys > 0) leader.memory.expired(view.expiredKeys);
     if (!request.isUpkeep) {
       this.#parts.absentKeys.written(view.writes.items);
-      this.#parts.interpreter.wrote?.(view.writes.items, view.markedKeys);
+      this.#parts.interpreter.wrote?.(view.writes.items, view.flushedKeys);
     }
     if (this.#writes === undefined) {
       this.#writes = view.writes;

@@ -74,7 +74,7 @@ function costOfWrites({ writes, work }: View): DiskCost {
 }
 
 function shareOf({ leader, view, earlier }: Admission): number {
-  if (view.markedPrefixes !== undefined) return SHARES.removing;
+  if (view.flushedPrefixes !== undefined) return SHARES.removing;
   const { dataBytes } = growthOf(view.writes.items, leader, earlier);
   const removes = hasRemoved(view);
   const { addsFirst } = view.work.removals;

@@ -289,7 +289,7 @@ class LeaderEngine implements Engine {
   #isReady(request: Request, batch: Batch): boolean {
     const { expensive } = request;
     if (this.#leader.isBacklogged) return false;
-    const awaitsCommit = this.#standstill.isOn || this.#parts.sweep.isMarkUncommitted;
+    const awaitsCommit = this.#standstill.isOn || this.#parts.sweep.isFlushUncommitted;
     if (awaitsCommit && !this.#leader.showsUnstored) return false;
     if (this.#paused.size > 0 && this.#paused.has(request)) return false;
     // Ask the interpreter for time before checking the keys. For a request with very many keys,

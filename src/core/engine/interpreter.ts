@@ -13,8 +13,8 @@ export interface Interpreter extends CallRunner {
   isBrief?(call: RedisCall): boolean;
   /** Reports how long a request that may be expensive has taken. */
   ran?(operations: readonly Operation[], spentMs: number): void;
-  /** Called with each client's request before it is stored: its writes and `View.markedKeys`. */
-  wrote?: ((writes: readonly Write[], markedKeys: number) => void) | undefined;
+  /** Called with each client's request before it is stored: its writes and `View.flushedKeys`. */
+  wrote?: ((writes: readonly Write[], flushedKeys: number) => void) | undefined;
   /** Called when this node stops leading. A forced election may then lose even committed writes. */
   ended?(): void;
 }

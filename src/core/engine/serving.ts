@@ -58,7 +58,7 @@ export class Serving {
   /** Serves the key's waiters. Returns false if some remain, for which the key stays reserved. */
   #serveKey(ready: ReadyKey, batch: Batch, untilMs: number): boolean {
     const { leader, sweep } = this.#parts;
-    if (sweep.isMarkUncommitted && !leader.showsUnstored) return false;
+    if (sweep.isFlushUncommitted && !leader.showsUnstored) return false;
     const { key, type } = ready;
     while ((batch.writes?.get(key) ?? leader.replica.header(key))?.type === type) {
       const request = ready.next?.isParked ? ready.next : nextToTry(ready);

@@ -12,7 +12,7 @@ import type { ReadSource } from "../contracts/interfaces/proposer.ts";
 import { checkWritable } from "../contracts/requests/keys.ts";
 import type { RedisCall } from "../contracts/requests/operations.ts";
 import { withHiddenKeys } from "../entries/bug-effects.ts";
-import { FLUSH_KEY, FlushMarks } from "../entries/flush-marks.ts";
+import { FLUSH_KEY, Flushes } from "../entries/flush-entry.ts";
 import { type BodyBytes, valueBytesIn } from "../entries/formats/body.ts";
 import { type ChunkSource, withChunksJoined } from "../entries/formats/chunks.ts";
 import {
@@ -117,10 +117,10 @@ export class View extends RequestTime {
   fetching: Promise<void> | undefined;
   /** The callbacks that `onCommit` has registered, by name. */
   effects: Map<string, () => void> | undefined;
-  /** The key prefixes that the request has flushed with `markFlushed`. */
-  markedPrefixes: readonly string[] | undefined;
-  /** How many keys `markFlushed` has hidden. */
-  markedKeys = 0;
+  /** The key prefixes that the request has flushed with `hideFlushed`. */
+  flushedPrefixes: readonly string[] | undefined;
+  /** How many keys `hideFlushed` has hidden. */
+  flushedKeys = 0;
   /** How many expired keys the request has deleted or replaced. */
   expiredKeys = 0;
   readonly #batch: OpenBatch;
@@ -338,24 +338,24 @@ export class View extends RequestTime {
    * As in Redis, there are no keyspace events.
    */
   deleteAll(prefix: string): void {
-    this.source.observer?.flushes(prefix);
+    this.source.observer?.flushing(prefix);
     for (const key of this.listing.from(prefix)) {
       this.work.wrote("keys", this.#store({ key, value: undefined }), key.length);
     }
   }
 
   /** Like `deleteAll`, but it only hides the keys, from the next request on; see flush/. */
-  markFlushed(prefixes: readonly string[]): void {
+  hideFlushed(prefixes: readonly string[]): void {
     const { countsSinceFlush } = this.source.replica;
     for (const prefix of prefixes) {
       // The listing's size includes keys that an earlier flush has hidden, so cap it at the number
       // of visible keys.
       const shown = countsSinceFlush.of(databaseOf(prefix))?.keys ?? Number.POSITIVE_INFINITY;
-      this.markedKeys += Math.min(shown, this.listing.size(prefix));
+      this.flushedKeys += Math.min(shown, this.listing.size(prefix));
     }
-    for (const prefix of prefixes) this.source.observer?.flushes(prefix);
-    this.put(FLUSH_KEY, { value: FlushMarks.format(prefixes, this.source.replica.flushMarks) });
-    this.markedPrefixes = prefixes;
+    for (const prefix of prefixes) this.source.observer?.flushing(prefix);
+    this.put(FLUSH_KEY, { value: Flushes.format(prefixes, this.source.replica.flushes) });
+    this.flushedPrefixes = prefixes;
   }
 
   /** The entries within collections and large strings. Commands use the classes in types/. */

@@ -2,7 +2,7 @@
 import { refusal } from "#base/errors.ts";
 import { idOfMember, isMemberKey } from "./collections/member-entry.ts";
 import { parseMetadata } from "./collections/metadata.ts";
-import { FLUSH_KEY, type FlushMarks, masked } from "./flush-marks.ts";
+import { FLUSH_KEY, type Flushes, masked } from "./flush-entry.ts";
 import { isChunkKey } from "./formats/chunks.ts";
 import { type Entry, toEntry } from "./formats/entry.ts";
 import { asInitial, type ReadEntry, readChange } from "./formats/reading.ts";
@@ -32,15 +32,15 @@ export function* walkForBackup(
   wholeUpTo: () => number | undefined = () => undefined,
   originMs?: () => number | undefined,
 ): Generator<ReadEntry | undefined> {
-  // Keep the flush marks from the start of the walk. A follower that receives writes out of order
-  // may see a mark deleted while it still has keys that the mark hides.
-  const { flushMarks } = replica;
+  // Keep the flushes from the start of the walk. A follower that receives writes out of order
+  // may see a flush entry deleted while it still has keys that it hides.
+  const { flushes } = replica;
   let flushed = replica.sequenceOf(FLUSH_KEY);
   const read = (entry: Entry) => {
     const { key } = entry;
     const isData = isMemberKey(key)
-      ? !isChunkKey(key) && replica.hasVisibleOwner(idOfMember(key), flushMarks)
-      : (!isInternal(key) || isLibraryKey(key)) && !flushMarks?.hides(entry);
+      ? !isChunkKey(key) && replica.hasVisibleOwner(idOfMember(key), flushes)
+      : (!isInternal(key) || isLibraryKey(key)) && !flushes?.hides(entry);
     return isData ? readChange(entry, clockMs, originMs) : undefined;
   };
   let position = replica.newest;
@@ -72,9 +72,9 @@ export function* walkForBackup(
       if (entries.length > 0) {
         position = page.end;
         for (const entry of entries) yield read(entry);
-      } else if (replica.flushMarks !== undefined && replica.sequenceOf(FLUSH_KEY) !== flushed) {
+      } else if (replica.flushes !== undefined && replica.sequenceOf(FLUSH_KEY) !== flushed) {
         flushed = replica.sequenceOf(FLUSH_KEY);
-        yield* flushedKeys(replica, replica.flushMarks);
+        yield* flushedKeys(replica, replica.flushes);
       } else break;
     }
   } finally {
@@ -89,11 +89,11 @@ export function* walkForBackup(
  * Yields a delete for each key that is hidden by a flush that began during the walk. Without a
  * leader, nothing would delete those keys.
  */
-function* flushedKeys(replica: Replica, marks: FlushMarks): Generator<ReadEntry | undefined> {
-  for (const prefix of marks.prefixes) {
+function* flushedKeys(replica: Replica, flushes: Flushes): Generator<ReadEntry | undefined> {
+  for (const prefix of flushes.prefixes) {
     const walk = replica.walkStored({ prefix, after: null, values: false });
     for (const entry of replica.indexes.inKeyOrder(walk)) {
-      yield entry && marks.hides(entry) ? masked(entry) : undefined;
+      yield entry && flushes.hides(entry) ? masked(entry) : undefined;
     }
   }
 }

@@ -2,7 +2,7 @@
 import type { PackedEntry } from "./formats/packed-entry.ts";
 import type { Replica } from "./replica.ts";
 
-/** Returns read methods that ignore the flush marks, and so return keys that were flushed. */
+/** Returns read methods that ignore the flushes, and so return keys that were flushed. */
 export function withHiddenKeys(replica: Replica): Pick<Replica, "get" | "header" | "peek"> {
   return {
     get: (key) => replica.getStored(key),

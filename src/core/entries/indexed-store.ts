@@ -86,12 +86,13 @@ export class IndexedStore implements ImagePart {
   }
 
   /**
-   * Updates the counts of keys written since a flush, if there is a new flush mark. That takes a
-   * pass over the entries that are newer than the mark, so it is cheapest soon after the flush.
+   * Updates the counts of keys written since a flush, if there is a new flush entry. That takes a
+   * pass over the entries that are newer than the flush entry, so it is cheapest soon after the
+   * flush.
    */
   followFlushes(): void {
     const { store, live, byVersion } = this;
-    if (store.loadOrder === undefined) live.sinceFlush.follow(live.flushMarks, byVersion);
+    if (store.loadOrder === undefined) live.sinceFlush.follow(live.flushes, byVersion);
   }
 
   /** The number of keys that are hidden by flushes of whole databases, and not deleted yet. */

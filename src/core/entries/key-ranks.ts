@@ -65,9 +65,9 @@ export class KeyRanks {
   /** Returns how many of the keys with this prefix are hidden by a flush. */
   countHidden(prefix: string): number {
     const data = this.#data;
-    if (data?.live.flushMarks === undefined) return 0;
+    if (data?.live.flushes === undefined) return 0;
     const database = databaseOf(prefix);
-    const isWhole = clientKey(prefix) === "" && !data.live.flushMarks.coversPartOf(database);
+    const isWhole = clientKey(prefix) === "" && !data.live.flushes.coversPartOf(database);
     const visible = isWhole ? data.sinceFlush.of(database) : undefined;
     if (visible !== undefined) return this.size - visible.keys;
     const end = this.rank(prefix + PAST_ALL_KEYS);

@@ -72,7 +72,7 @@ export class OptionalIndexes {
     // A watcher that disconnects is likely to resume.
     if (recent !== undefined) byVersion.demand.keep();
     // The keys that were written since a flush are found by version.
-    const isNeeded = live.flushMarks !== undefined || store.loadOrder !== undefined;
+    const isNeeded = live.flushes !== undefined || store.loadOrder !== undefined;
     if (versionsUpTo === undefined || isNeeded) byVersion.settle();
     else byVersion.dropIfIdle(versionsUpTo);
   }

@@ -2,7 +2,7 @@
 
 import { madeProgress } from "#base/work/progress.ts";
 import { BulkLoad } from "./bulk-load.ts";
-import type { FlushMarks } from "./flush-marks.ts";
+import type { Flushes } from "./flush-entry.ts";
 import type { IndexedStore } from "./indexed-store.ts";
 import type { CountsSinceFlush } from "./indexes/counts-since-flush.ts";
 import type { DatabaseStats } from "./indexes/database-counts.ts";
@@ -70,21 +70,21 @@ export abstract class ReplicaCounts {
    * prefix.
    */
   countsHiddenKeys(database: number): boolean {
-    return this.flushMarks?.coversPartOf(database) === true;
+    return this.flushes?.coversPartOf(database) === true;
   }
 
-  /** The marks that hide flushed keys until they are deleted. Set during a large flush. */
-  get flushMarks(): FlushMarks | undefined {
-    return this.data.live.flushMarks;
+  /** The flushes whose keys are hidden until they are deleted. Set during a large flush. */
+  get flushes(): Flushes | undefined {
+    return this.data.live.flushes;
   }
 
   /**
-   * Whether `flushMarks` may still hide any stored key. A mark can stay for days after its keys are
-   * deleted.
+   * Whether `flushes` may still hide any stored key. A flush entry can stay for days after its keys
+   * are deleted.
    */
   get hasHiddenKeys(): boolean {
-    const { flushMarks } = this;
-    return flushMarks !== undefined && (flushMarks.hasParts || this.data.flushedKeys > 0);
+    const { flushes } = this;
+    return flushes !== undefined && (flushes.hasParts || this.data.flushedKeys > 0);
   }
 
   /** How many values were ever stored, including those that replaced others. */

@@ -8,7 +8,7 @@
 import { madeProgress } from "#base/work/progress.ts";
 import { catchUpPage, type PageQuota } from "./catch-up-page.ts";
 import { EvictableKeys } from "./evictable-keys.ts";
-import type { FlushMarks } from "./flush-marks.ts";
+import type { Flushes } from "./flush-entry.ts";
 import type { BodyBytes } from "./formats/body.ts";
 import type { Entry, WalkedEntry } from "./formats/entry.ts";
 import type { Piece } from "./formats/json-string.ts";
@@ -104,14 +104,14 @@ export abstract class ReplicaReads extends ReplicaCounts {
 
   /** Whether the key has a stored value that a flush hides. */
   isHidden(key: string): boolean {
-    return this.flushMarks?.hides(this.storedHeader(key)) === true;
+    return this.flushes?.hides(this.storedHeader(key)) === true;
   }
 
-  /** Whether the collection with this ID belongs to a key that these flush marks do not hide. */
-  hasVisibleOwner(id: string, marks: FlushMarks | undefined): boolean {
-    if (marks === undefined) return this.collections.isOwned(id);
+  /** Whether the collection with this ID belongs to a key that these flushes do not hide. */
+  hasVisibleOwner(id: string, flushes: Flushes | undefined): boolean {
+    if (flushes === undefined) return this.collections.isOwned(id);
     const owner = this.collections.ownerOf(id);
-    return owner !== undefined && !marks.hides(this.storedHeader(owner));
+    return owner !== undefined && !flushes.hides(this.storedHeader(owner));
   }
 
   /** The index of collections and their members. It is up to date only until the next write. */

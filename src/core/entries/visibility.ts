@@ -1,8 +1,8 @@
 /**
  * Hides flushed keys from a replica's lookups, counts and walks, until they are deleted
- * (flush-marks.ts).
+ * (flush-entry.ts).
  */
-import { type FlushMarks, masked } from "./flush-marks.ts";
+import { type Flushes, masked } from "./flush-entry.ts";
 import type { Entry, WalkedEntry } from "./formats/entry.ts";
 import type { IndexedStore } from "./indexed-store.ts";
 import type { KeyRanks } from "./key-ranks.ts";
@@ -18,25 +18,25 @@ const STEPS_MAX = 32;
 
 /** The part of Replica that `walkVisible` needs. */
 interface Stored {
-  readonly flushMarks: FlushMarks | undefined;
+  readonly flushes: Flushes | undefined;
   walkStored(range: KeyRange): Iterable<WalkedEntry>;
   ranks(prefix: string): KeyRanks;
 }
 
 /** Like `EntryStore.find`, but returns NO_RECORD for a key that a flush hides. */
 export function findVisible({ store, records, live }: IndexedStore, key: string): number {
-  const marks = live.flushMarks;
+  const flushes = live.flushes;
   const number = store.find(key);
-  if (marks === undefined || number === NO_RECORD) return number;
-  return marks.hidingRecord(records, number, key) === undefined ? number : NO_RECORD;
+  if (flushes === undefined || number === NO_RECORD) return number;
+  return flushes.hidingRecord(records, number, key) === undefined ? number : NO_RECORD;
 }
 
 /**
  * Returns a function that tells whether a flush hides a record, or undefined if there is no flush
- * mark.
+ * entry.
  */
-export function hiddenRecordsOf({ records, live: { flushMarks } }: IndexedStore) {
-  return flushMarks && ((number: number) => flushMarks.hidingRecord(records, number) !== undefined);
+export function hiddenRecordsOf({ records, live: { flushes } }: IndexedStore) {
+  return flushes && ((number: number) => flushes.hidingRecord(records, number) !== undefined);
 }
 
 /**
@@ -49,17 +49,17 @@ export function* walkVisible(replica: Stored, range: KeyRange): Generator<Walked
   // within a run of hidden keys, so the walk jumps at once.
   for (let rest = range, steps = STEPS_MAX; ;) {
     let first: Entry | undefined;
-    let marks = replica.flushMarks;
+    let flushes = replica.flushes;
     for (const entry of replica.walkStored(rest)) {
-      steps = marks?.hides(entry) ? steps + 1 : 0;
+      steps = flushes?.hides(entry) ? steps + 1 : 0;
       if (steps > STEPS_MAX) {
         first = entry;
         break;
       }
       yield steps === 0 ? entry : masked(entry);
-      // Read `flushMarks` before the walk reads its next entry, because the getter also moves any
+      // Read `flushes` before the walk reads its next entry, because the getter also moves any
       // buffered writes into the store.
-      marks = replica.flushMarks;
+      flushes = replica.flushes;
     }
     if (first === undefined) return;
     const ranks = replica.ranks(storedKey(databaseOf(prefix), ""));

@@ -22,7 +22,7 @@ import { INJECTED_BUG } from "../contracts/injected-bug.ts";
 import type { WatchOptions } from "../contracts/requests/watch.ts";
 import { idOfMember, isMemberKey } from "../entries/collections/member-entry.ts";
 import { parseMetadata } from "../entries/collections/metadata.ts";
-import { FLUSH_KEY } from "../entries/flush-marks.ts";
+import { FLUSH_KEY } from "../entries/flush-entry.ts";
 import { isChunkKey, withChunksJoined } from "../entries/formats/chunks.ts";
 import type { Entry } from "../entries/formats/entry.ts";
 import type { ReadEntry } from "../entries/formats/reading.ts";
@@ -185,7 +185,7 @@ export class Feed implements WatchedFeed {
 
   committedAt(key: string): Entry | undefined {
     const entry = this.#storedAt(key, this.position);
-    return this.flush?.marks.hides(entry) ? undefined : entry;
+    return this.flush?.flushes.hides(entry) ? undefined : entry;
   }
 
   get replaced(): readonly Entry[] {
@@ -219,7 +219,7 @@ export class Feed implements WatchedFeed {
       dropped?.take(upTo) ?? (position === 0 ? [] : replica.removals.keys.between(position, end));
     const isShown = this.#visibility();
     const entries = [...page.entries, ...replaced, ...removed]
-      .filter((entry) => isShown(prefix, entry.key, follows) && !this.flush?.marks.hides(entry))
+      .filter((entry) => isShown(prefix, entry.key, follows) && !this.flush?.flushes.hides(entry))
       .filter((entry) => !flushed.isKnown(entry))
       .sort((one, other) => one.sequence - other.sequence);
     return { entries, position: end, live: end === upTo && !flushed.hasUnsentDeletes };
@@ -246,11 +246,11 @@ export class Feed implements WatchedFeed {
       if (prefix !== EVERY_DATABASE || !isMemberKey(key)) return covers(prefix, key);
       if (isChunkKey(key) && !follows) return false;
       const id = idOfMember(key);
-      const marks = this.flush?.marks;
-      if (this.#source.replica.hasVisibleOwner(id, marks)) return true;
+      const flushes = this.flush?.flushes;
+      if (this.#source.replica.hasVisibleOwner(id, flushes)) return true;
       replacedIds ??= new Set(
         [...this.replaced, ...this.#writtenUpTo(upTo)]
-          .filter((entry) => hasMetadata(entry.type) && !marks?.hides(entry))
+          .filter((entry) => hasMetadata(entry.type) && !flushes?.hides(entry))
           .map(({ value = "" }) => parseMetadata(value).id),
       );
       return replacedIds.has(id);
@@ -325,9 +325,9 @@ export class Feed implements WatchedFeed {
         this.flush?.swept.add(sequence);
         continue;
       }
-      const mark = write.find(isFlushEntry);
-      if (mark !== undefined) {
-        this.flush = toCommittedFlush(mark);
+      const flushEntry = write.find(isFlushEntry);
+      if (flushEntry !== undefined) {
+        this.flush = toCommittedFlush(flushEntry);
         this.#watches.each((watch) => watch.noteFlush());
       }
       if (INJECTED_BUG === "watch-overtaken") write = stillCurrent(write, this.#replica);
@@ -337,7 +337,7 @@ export class Feed implements WatchedFeed {
         return { type: "changes", token: this.token(sequence), entries: this.read(whole) };
       });
       if (this.#watches.following.size > 0) this.#notifyFollowing(write, isShown);
-      if (mark !== undefined) for (const watch of this.#watches.following) watch.queueFlush();
+      if (flushEntry !== undefined) for (const watch of this.#watches.following) watch.queueFlush();
     }
     this.#moveTo(committed);
   }
@@ -354,11 +354,11 @@ export class Feed implements WatchedFeed {
    * Whether the write only cleans up keys that a flush has hidden, which no live watcher still has.
    */
   #isSweep(write: readonly Entry[]): boolean {
-    const marks = this.flush?.marks;
-    if (marks === undefined) return false;
+    const flushes = this.flush?.flushes;
+    if (flushes === undefined) return false;
     return write.every(
       ({ key, value, sequence }) =>
-        value === undefined && marks.hides(this.#recent.at(key, sequence - 1, undefined)),
+        value === undefined && flushes.hides(this.#recent.at(key, sequence - 1, undefined)),
     );
   }
 }

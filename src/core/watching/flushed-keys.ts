@@ -1,9 +1,9 @@
 /**
- * Tells one watcher about a large flush. Such a flush hides its keys at once with a *mark*, and a
- * background *sweep* deletes them later. A watcher that may have any of the hidden keys gets a
- * delete for each before its position advances, and does not get the sweep's deletes again.
+ * Tells one watcher about a large flush. Such a flush hides its keys at once with a *flush entry*,
+ * and a background *sweep* deletes them later. A watcher that may have any of the hidden keys gets
+ * a delete for each before its position advances, and does not get the sweep's deletes again.
  */
-import { FLUSH_KEY, FlushMarks } from "../entries/flush-marks.ts";
+import { FLUSH_KEY, Flushes } from "../entries/flush-entry.ts";
 import type { Entry } from "../entries/formats/entry.ts";
 import type { KeyRange } from "../entries/key-walk.ts";
 import { databaseOf } from "../entries/keys/databases.ts";
@@ -14,20 +14,20 @@ import type { Replica } from "../entries/replica.ts";
 const PAGE_KEYS = 512;
 
 /**
- * The flush mark (the entry that hides flushed keys) as of a feed's committed position. An
- * uncommitted mark must not affect watchers, because an election could still undo the flush.
+ * The flush entry as of a feed's committed position. An
+ * uncommitted flush entry must not affect watchers, because an election could still undo the flush.
  */
 export interface CommittedFlush {
   readonly entry: Entry;
-  readonly marks: FlushMarks;
+  readonly flushes: Flushes;
   /** The sequence numbers of the writes that have only deleted hidden keys. */
   readonly swept: Set<number>;
 }
 
 /** Reads the entry of FLUSH_KEY. Returns undefined if no flush is in progress. */
 export function toCommittedFlush(entry: Entry | undefined): CommittedFlush | undefined {
-  const marks = FlushMarks.of(entry);
-  return entry && marks && { entry, marks, swept: new Set() };
+  const flushes = Flushes.of(entry);
+  return entry && flushes && { entry, flushes, swept: new Set() };
 }
 
 export function isFlushEntry({ key }: Entry): boolean {
@@ -35,9 +35,9 @@ export function isFlushEntry({ key }: Entry): boolean {
 }
 
 /** The entry that tells a following backup which databases this flush has emptied, if any. */
-export function summaryOfFlush({ entry, marks }: CommittedFlush): Entry | undefined {
+export function summaryOfFlush({ entry, flushes }: CommittedFlush): Entry | undefined {
   const { key, epoch, sequence } = entry;
-  const own = [...marks.databases].filter(([, version]) => version.sequence === sequence);
+  const own = [...flushes.databases].filter(([, version]) => version.sequence === sequence);
   const value = JSON.stringify(own.map(([database]) => database));
   return own.length === 0 ? undefined : { key, value, epoch, sequence };
 }
@@ -76,7 +76,7 @@ export class FlushedKeys {
     const { flush } = this.#feed;
     if (flush === undefined || flush.entry.sequence <= this.#knownTo) return false;
     if (this.#walk?.flush !== flush) {
-      const prefixes = flush.marks.prefixes.flatMap((prefix) => this.#sharedWith(prefix));
+      const prefixes = flush.flushes.prefixes.flatMap((prefix) => this.#sharedWith(prefix));
       this.#walk = { flush, ranges: prefixes.map((prefix) => ({ prefix, after: null })) };
     }
     return this.#walk.ranges.length > 0;
@@ -89,7 +89,7 @@ export class FlushedKeys {
     if (!this.hasUnsentDeletes || this.#walk === undefined) return undefined;
     const { flush, ranges } = this.#walk;
     const range = ranges.pop() as KeyRange;
-    // Skip the scan if no hidden key is left. While a member is away, the flush mark remains even
+    // Skip the scan if no hidden key is left. While a member is away, the flush entry remains even
     // after its keys are deleted, so each resuming watcher would otherwise scan the whole range.
     const count = !replica.hasHiddenKeys ? 0 : this.#isExact ? 1 : PAGE_KEYS;
     const walk = replica.walkStored({ ...range, values: false });
@@ -102,7 +102,7 @@ export class FlushedKeys {
       entries = entries.concat(this.#feed.replaced);
       this.know(this.#feed.position);
     }
-    const hidden = entries.filter((entry) => flush.marks.hides(entry));
+    const hidden = entries.filter((entry) => flush.flushes.hides(entry));
     return hidden.map(({ key }) => ({ ...flush.entry, key, value: undefined }));
   }
 

@@ -297,7 +297,7 @@ export class GroupWatch implements Watch {
   }
 
   get #takesFlush(): boolean {
-    return this.follows && this.#live && this.#feed.flush?.marks.hasParts === false;
+    return this.follows && this.#live && this.#feed.flush?.flushes.hasParts === false;
   }
 
   /** Called after the other entries of the flush's write, because the flush hides those too. */

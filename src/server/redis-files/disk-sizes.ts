@@ -3,7 +3,7 @@
  */
 import { hasIds, hasPositions } from "#base/keyspace/collection-types.ts";
 import { isShort } from "#core/entries/collections/member-chunks.ts";
-import { PREFIX_LENGTH, SLOT_LENGTH } from "#core/entries/collections/member-entry.ts";
+import { NAME_HASH_LENGTH, PREFIX_LENGTH } from "#core/entries/collections/member-entry.ts";
 import { ID_LENGTH } from "#core/entries/collections/metadata.ts";
 import { isPacked, packedTimeBytes, SHARING_BYTES } from "./load-sizes.ts";
 import { contentBytes, memberBytes } from "./parts.ts";
@@ -53,7 +53,7 @@ export class DiskSizes {
       const { name, value, expiresAtMs } = member;
       const expiry = expiresAtMs === undefined ? 0 : OVERHEAD.expiry;
       if (hasChunks && isShort(value)) chunkedBytes += SHARING_BYTES.chunked + memberBytes(member);
-      else this.#addEntry(PREFIX_LENGTH + SLOT_LENGTH + name.length, expiry + value.length);
+      else this.#addEntry(PREFIX_LENGTH + NAME_HASH_LENGTH + name.length, expiry + value.length);
     }
     this.#addEntry(PREFIX_LENGTH + SHARING_BYTES.chunked, CHUNK_BYTES, chunkedBytes / CHUNK_BYTES);
   }

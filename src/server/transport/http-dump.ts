@@ -18,7 +18,7 @@ export async function* dumpOverHttp(
 ): AsyncGenerator<Sent<readonly Entry[]>> {
   const request = { method: "GET", path: `/dump?partition=${partition}` };
   const connection = new StreamConnection();
-  const stream = connection.open(to, { ...request, headers: http.marks });
+  const stream = connection.open(to, { ...request, headers: http.headers });
   const reader = new DumpReader();
   try {
     for (;;) {

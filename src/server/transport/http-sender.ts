@@ -20,7 +20,7 @@ export class HttpSender {
   }
 
   /** The headers that mark a request as forwarded. */
-  get marks(): HttpHeaders {
+  get headers(): HttpHeaders {
     return forwardedBy(this.#nodeId, this.#storeId?.());
   }
 
@@ -30,7 +30,7 @@ export class HttpSender {
     request: Omit<HttpRequest, "headers">,
     read: (body: string) => T,
   ): Promise<Sent<T>> {
-    const forwarded = { ...request, headers: this.marks };
+    const forwarded = { ...request, headers: this.headers };
     const exchange = await this.#pool.exchange(to, forwarded, this.timeoutMs);
     if (exchange.kind !== "answer") {
       return exchange;

@@ -41,7 +41,7 @@ export function watchOverHttp(
 async function* readEvents(
   to: string,
   { after, requireLeader, transferring, ...asked }: ReplicasWatchOptions,
-  { marks, timeoutMs }: HttpSender,
+  { headers, timeoutMs }: HttpSender,
   connection: StreamConnection,
 ): AsyncGenerator<readonly ReplicaEvent[], void> {
   const isOfAll = asked.prefix === EVERY_DATABASE;
@@ -49,7 +49,7 @@ async function* readEvents(
   const body = JSON.stringify({ ...asked, prefix, after: Object.fromEntries(after) });
   const flags = [...(requireLeader ? [] : ["stale=true"]), ...(isOfAll ? ["all=true"] : [])];
   const path = flags.length === 0 ? "/watch" : `/watch?${flags.join("&")}`;
-  const request = { method: "POST", path, headers: marks, body };
+  const request = { method: "POST", path, headers, body };
   const stream = linesOf(connection.open(to, request));
   for (let limitMs = timeoutMs; ; limitMs = SILENCE_MS_MAX) {
     const { done, value: lines } = await connection.within(limitMs, stream.next());

@@ -74,7 +74,7 @@ beforeAll(async () => {
   [{ leader, follower }, [worker]] = [pair, cluster.workers];
   for (const node of [leader, worker]) {
     const redis = await emptied(node);
-    await waitUntil(() => fill(redis).then(() => true), { what: "the upgrade marker" });
+    await waitUntil(() => fill(redis).then(() => true), { what: "the feature level" });
   }
 });
 

@@ -268,7 +268,7 @@ test("a token with a prefix exports and imports only its own collections", async
   const as = (words: string[], stdin = "") =>
     runKvnode([...words, "--node", node.url], { stdin, env: { KVNODE_TOKEN: tokens.app } });
   const isImported = async () => (await as(["import", "-"], JSON.stringify(entries))).code === 0;
-  await waitUntil(isImported, { what: "the upgrade marker" });
+  await waitUntil(isImported, { what: "the feature level" });
   const { stdout } = await as(["export", "--format", "json", "--prefix", "app/"]);
   expect(JSON.parse(stdout)).toEqual(entries);
   const foreign = await as(["import", "-"], JSON.stringify([{ ...entries[0], key: "other" }]));

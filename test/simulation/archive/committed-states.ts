@@ -4,7 +4,7 @@
  */
 import type { Proposer } from "#core/contracts/interfaces/proposer.ts";
 import { idOfMember, isMemberKey } from "#core/entries/collections/member-entry.ts";
-import { FLUSH_KEY } from "#core/entries/flush-marks.ts";
+import { FLUSH_KEY } from "#core/entries/flush-entry.ts";
 import type { Write } from "#core/entries/formats/entry.ts";
 import { isInternal, isLibraryKey } from "#core/entries/keys/internal-keys.ts";
 import { type Contents, type Held, heldAt, isSame, type TtlText } from "./contents.ts";

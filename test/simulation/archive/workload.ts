@@ -84,7 +84,7 @@ export class ArchiveWorkload {
     const random = this.#random;
     const name = this.flushesAll && chance(random, 0.3) ? "FLUSHALL" : "FLUSHDB";
     const keysMax = pick(random, ["0", "0", "1000"]);
-    const args = [name, FLUSH_OPTIONS.mayMark, keysMax, keysMax];
+    const args = [name, FLUSH_OPTIONS.mayHide, keysMax, keysMax];
     return { ...asScript([]), args, database: pick(random, DATABASES), script: undefined };
   }
 

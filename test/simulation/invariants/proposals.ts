@@ -6,7 +6,7 @@
 import type { Proposer } from "#core/contracts/interfaces/proposer.ts";
 import { isRecordKey } from "#core/engine/once/request-record.ts";
 import { recordedMs } from "#core/engine/once/retention.ts";
-import { FLUSH_KEY } from "#core/entries/flush-marks.ts";
+import { FLUSH_KEY } from "#core/entries/flush-entry.ts";
 import type { Entry, Write } from "#core/entries/formats/entry.ts";
 import { formatVersion, type Version } from "#core/entries/formats/version.ts";
 import { METADATA_KEY, metadataOf } from "#core/entries/group/group-metadata.ts";
@@ -108,7 +108,7 @@ export class Proposals {
   /** Why a leader may not remove this entry by itself, if it may not. */
   #whyKept(leader: Proposer, entry: Entry | undefined): string | undefined {
     const { replica } = leader;
-    const isFlushed = replica.flushMarks?.hides(entry);
+    const isFlushed = replica.flushes?.hides(entry);
     if (isFlushed && leader.isCommitted(replica.sequenceOf(FLUSH_KEY))) return undefined;
     if (entry === undefined || !leader.isCommitted(entry.sequence)) return "it is not committed";
     const { key, expiresAtMs } = entry;

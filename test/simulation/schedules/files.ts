@@ -62,7 +62,7 @@ export function flushInCheckpoint(stage: Stage): void {
   const { run } = filled(stage);
   const disk = useFiles(stage, 0, { syncMs: 500 });
   writeUntil(stage, () => disk.isCheckpointing);
-  run(0, "mark");
+  run(0, "sweep");
   stage.pass(1_000);
   write(stage, "k1");
   stage.kill(0);

@@ -15,21 +15,21 @@ export function filled(stage: Stage) {
   return { clients, run };
 }
 
-/** A transaction runs between the mark and the sweep. */
+/** A transaction runs between the flush entry and the sweep. */
 export function writtenInSweep(stage: Stage): void {
   const { clients, run } = filled(stage);
   stage.delayWrites(0, 100);
-  clients.ask(0, "mark");
+  clients.ask(0, "sweep");
   stage.pass(5);
   run(0, "write");
   run(0, "read");
 }
 
-/** The mark reaches no follower, but the leader's later writes would. */
-export function markLost(stage: Stage): void {
+/** The flush entry reaches no follower, but the leader's later writes would. */
+export function flushEntryLost(stage: Stage): void {
   const { clients, run } = filled(stage);
   stage.delayWrites(0, 1_900);
-  clients.ask(0, "mark");
+  clients.ask(0, "sweep");
   stage.pass(5);
   stage.delayWrites(0, 0);
   clients.ask(0, "read");
@@ -38,17 +38,19 @@ export function markLost(stage: Stage): void {
   run(1, "read");
 }
 
-/** The leader fails as soon as a mark's deletion has overtaken its sweep at both followers. */
+/**
+ * The leader fails as soon as a flush entry's deletion has overtaken its sweep at both followers.
+ */
 export function sweepLost(stage: Stage): void {
   const { run } = filled(stage);
   const replicas = () => [1, 2].flatMap((slot) => stage.at(slot).process?.node.group.replica ?? []);
   for (let round = 0; round < 12; round++) {
     stage.delayWrites(0, 0);
     run(0, "write");
-    run(0, "mark");
+    run(0, "sweep");
     stage.delayWrites(0, 0, 400);
-    stage.until("both followers have the mark", () => replicas().every((it) => it.flushMarks));
-    stage.until("one has its deletion", () => replicas().some((it) => !it.flushMarks));
+    stage.until("both followers have the flush entry", () => replicas().every((it) => it.flushes));
+    stage.until("one has its deletion", () => replicas().some((it) => !it.flushes));
     if (replicas().every(({ keys }) => keys > 0)) break;
     stage.pass(400);
   }
@@ -56,7 +58,9 @@ export function sweepLost(stage: Stage): void {
   run(1, "read");
 }
 
-/** Writes are reordered, so that a mark's deletion could overtake its sweep at one follower. */
+/**
+ * Writes are reordered, so that a flush entry's deletion could overtake its sweep at one follower.
+ */
 export function sweepOvertaken(stage: Stage): void {
   const { clients, run } = filled(stage);
   using _ = clients.checkReplicas();
@@ -64,8 +68,8 @@ export function sweepOvertaken(stage: Stage): void {
   for (let round = 0; round < 12; round++) {
     stage.delayWrites(0, 0);
     run(0, "write");
-    run(0, "mark");
+    run(0, "sweep");
     stage.delayWrites(0, 0, 400);
-    stage.until("the mark is gone", () => replicas().every((it) => !it.flushMarks && !it.keys));
+    stage.until("the flush entry is gone", () => replicas().every((it) => !it.flushes && !it.keys));
   }
 }

@@ -325,7 +325,7 @@ export const SCHEDULES = {
   "field-lost": { finds: "fields-removed-early", needs: THREE, play: collections.fieldLost },
   "deletion-lost": { finds: "cleaned-early", needs: THREE, play: collections.deletionLost },
   "written-in-sweep": { finds: "flush-unhidden", needs: THREE, play: flushes.writtenInSweep },
-  "mark-lost": { finds: "flush-uncommitted", needs: THREE, play: flushes.markLost },
+  "flush-entry-lost": { finds: "flush-uncommitted", needs: THREE, play: flushes.flushEntryLost },
   "sweep-lost": { finds: "flush-ended-early", needs: THREE, play: flushes.sweepLost },
   "sweep-overtaken": {
     finds: "flush-ended-at-quorum",

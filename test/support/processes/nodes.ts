@@ -190,7 +190,7 @@ export class Nodes implements AsyncDisposable {
   async upgraded(...nodes: readonly GroupNode[]): Promise<void> {
     for (const node of nodes) {
       const isUpgraded = async () => (await this.#read(node, STATUS)).body.upgraded;
-      await waitUntil(isUpgraded, { what: "the upgrade marker" });
+      await waitUntil(isUpgraded, { what: "the feature level" });
     }
   }
 

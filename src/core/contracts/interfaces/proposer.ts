@@ -41,7 +41,7 @@ export interface ChangeObserver {
   /** Reports that a script of this client has read the key. */
   read(key: string, client: number): void;
   /** Reports that all keys with this stored prefix are about to be deleted. */
-  flushes(prefix: string): void;
+  flushing(prefix: string): void;
 }
 
 /**

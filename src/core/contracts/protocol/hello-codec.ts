@@ -1,26 +1,26 @@
 /**
  * Encodes the `hello` message. It has the same four strings in every release, so that any node can
- * be told why it is refused. Most of its fields are sent as markers around the `instance` string:
+ * be told why it is refused. Most of its fields are sent as tags around the `instance` string:
  *
  *   [calls~|topics~]INSTANCE[~B<build>][~C<cluster>][~D][~J][~P<priority>]~R2~L<level>~4~2
  *
- * A node ignores the markers that it does not know, and whatever follows the four strings. The
- * constant markers stay, because release 1.0.0-rc.3 refuses a `hello` without them.
+ * A node ignores the tags that it does not know, and whatever follows the four strings. The
+ * constant tags stay, because release 1.0.0-rc.3 refuses a `hello` without them.
  */
 
 import type { Codec } from "#base/encoding/codec.ts";
 import { LEADER_PRIORITY_DEFAULT } from "#base/keyspace/leader-priority.ts";
 import type { HelloMessage, LinkPurpose } from "./messages.ts";
 
-type MarkedFacts = Omit<HelloMessage, "type" | "cluster" | "node" | "address">;
+type TaggedFacts = Omit<HelloMessage, "type" | "cluster" | "node" | "address">;
 
 const START = /^(?:(calls|topics)~)?([^~]*)/;
-const BUILD_MARK = /~B(\d+)~/;
-const CLUSTER_MARK = /~C([^~]+)~/;
-const PRIORITY_MARK = /~P(\d+)~/;
-const LEVEL_MARK = /~L(\d+)~4~2$/;
+const BUILD_TAG = /~B(\d+)~/;
+const CLUSTER_TAG = /~C([^~]+)~/;
+const PRIORITY_TAG = /~P(\d+)~/;
+const LEVEL_TAG = /~L(\d+)~4~2$/;
 
-function toMarkedInstance(facts: MarkedFacts): string {
+function toTaggedInstance(facts: TaggedFacts): string {
   return [
     facts.purpose === "replication" ? "" : `${facts.purpose}~`,
     facts.instance,
@@ -34,27 +34,27 @@ function toMarkedInstance(facts: MarkedFacts): string {
 }
 
 /**
- * Parses the markers that `toMarkedInstance` adds to an instance ID. It never fails, so that the
+ * Parses the tags that `toTaggedInstance` adds to an instance ID. It never fails, so that the
  * handshake gets far enough to tell a node of any release why it is refused.
  */
-function fromMarkedInstance(text: string): MarkedFacts {
+function fromTaggedInstance(text: string): TaggedFacts {
   const [, purpose = "replication", instance = ""] = START.exec(text) ?? [];
   return {
     instance,
     purpose: purpose as LinkPurpose,
-    build: BUILD_MARK.exec(text)?.[1],
-    clusterId: CLUSTER_MARK.exec(text)?.[1],
+    build: BUILD_TAG.exec(text)?.[1],
+    clusterId: CLUSTER_TAG.exec(text)?.[1],
     hasDisk: text.includes("~D~"),
     asksToJoin: text.includes("~J~"),
-    leaderPriority: Number(PRIORITY_MARK.exec(text)?.[1] ?? LEADER_PRIORITY_DEFAULT),
-    featureLevelMax: Number(LEVEL_MARK.exec(text)?.[1] ?? 0),
+    leaderPriority: Number(PRIORITY_TAG.exec(text)?.[1] ?? LEADER_PRIORITY_DEFAULT),
+    featureLevelMax: Number(LEVEL_TAG.exec(text)?.[1] ?? 0),
   };
 }
 
 export const HELLO_MESSAGE: Codec<HelloMessage> = {
   write(to, hello) {
     to.text(hello.cluster);
-    to.text(toMarkedInstance(hello));
+    to.text(toTaggedInstance(hello));
     to.text(hello.node);
     to.text(hello.address);
   },
@@ -62,7 +62,7 @@ export const HELLO_MESSAGE: Codec<HelloMessage> = {
     const hello: HelloMessage = {
       type: "hello",
       cluster: from.name(),
-      ...fromMarkedInstance(from.name()),
+      ...fromTaggedInstance(from.name()),
       node: from.name(),
       address: from.name(),
     };

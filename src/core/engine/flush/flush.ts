@@ -1,5 +1,5 @@
 /**
- * Writes a flush as one tombstone per key, or as a *flush mark*: one entry that hides the keys
+ * Writes a flush as one tombstone per key, or as one *flush entry*, which hides the keys
  * until a background sweep has deleted them. See DESIGN.md.
  */
 import { hasRoomForTombstones } from "../disk-guard.ts";
@@ -21,7 +21,7 @@ export function flush(view: View, prefixes: readonly string[], keysMax: number):
     for (const prefix of prefixes) view.deleteAll(prefix);
     return false;
   }
-  view.markFlushed(prefixes);
+  view.hideFlushed(prefixes);
   return true;
 }
 

@@ -1,10 +1,10 @@
 /**
- * The background part of a large flush. The flush writes only a *mark*, an entry that hides its
- * keys. The sweep deletes those keys, and then the mark. See DESIGN.md.
+ * The background part of a large flush. The flush writes only a *flush entry*, which hides its
+ * keys. The sweep deletes those keys, and then the flush entry. See DESIGN.md.
  */
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
 import type { Proposer } from "../../contracts/interfaces/proposer.ts";
-import { FLUSH_KEY } from "../../entries/flush-marks.ts";
+import { FLUSH_KEY } from "../../entries/flush-entry.ts";
 import type { Write } from "../../entries/formats/entry.ts";
 import type { KeyRange } from "../../entries/key-walk.ts";
 import type { Waiters } from "../blocking/waiters.ts";
@@ -20,18 +20,18 @@ export class FlushSweep {
   readonly #leader: Proposer;
   readonly #waiters: Waiters;
   readonly #writes: PacedWrites;
-  /** The sequence number of the flush mark. Undefined if there is none. */
-  #mark: number | undefined;
+  /** The sequence number of the flush entry. Undefined if there is none. */
+  #entrySequence: number | undefined;
   /** The key ranges that are left to sweep. The last one is swept first. */
   #ranges: KeyRange[] = [];
   /** The leader's sequence number after the latest portion. */
   #sweptAt = 0;
   /**
-   * Whether the sweep's deletions are committed, and the flush mark is kept only until every member
-   * has stored those deletions.
+   * Whether the sweep's deletions are committed, and the flush entry is kept only until every
+   * member has stored those deletions.
    */
   #awaitsMembers = false;
-  /** Whether `#dropIfAlone` has yet to be tried for the current flush mark. */
+  /** Whether `#dropIfAlone` has yet to be tried for the current flush entry. */
   #mayDrop = false;
 
   constructor(leader: Proposer, waiters: Waiters) {
@@ -42,31 +42,31 @@ export class FlushSweep {
   }
 
   /** Whether requests must wait, because an election could still bring the hidden keys back. */
-  get isMarkUncommitted(): boolean {
-    if (this.#mark === undefined || INJECTED_BUG === "flush-uncommitted") return false;
-    return !this.#leader.isCommitted(this.#mark);
+  get isFlushUncommitted(): boolean {
+    if (this.#entrySequence === undefined || INJECTED_BUG === "flush-uncommitted") return false;
+    return !this.#leader.isCommitted(this.#entrySequence);
   }
 
   /** Whether the sweep may find more hidden keys. */
   get hasKeysLeft(): boolean {
-    return this.#mark !== undefined && this.#ranges.length > 0;
+    return this.#entrySequence !== undefined && this.#ranges.length > 0;
   }
 
   /** Whether the sweep is not fully committed yet. A flush that awaits the sweep polls this. */
   get isRunning(): boolean {
-    return this.#mark !== undefined && !this.#awaitsMembers;
+    return this.#entrySequence !== undefined && !this.#awaitsMembers;
   }
 
   /**
-   * Whether a flush of whole databases may reply once its mark is committed. In a partition it may
-   * not, because a primary deletes the mark before every copy has the sweep.
+   * Whether a flush of whole databases may reply once its flush entry is committed. In a partition
+   * it may not, because a primary deletes the flush entry before every copy has the sweep.
    */
   get allowsEarlyReply(): boolean {
     return this.#leader.partition === undefined;
   }
 
-  /** Called right after a mark was proposed. */
-  marked(): void {
+  /** Called right after a flush entry was proposed. */
+  proposed(): void {
     this.#begin();
   }
 
@@ -78,29 +78,29 @@ export class FlushSweep {
   }
 
   tick(): void {
-    if (this.#mark !== undefined) this.#writes.wake();
+    if (this.#entrySequence !== undefined) this.#writes.wake();
   }
 
   readonly #ordered = (): void => this.tick();
 
   stop(): void {
     this.#writes.hasEnded = true;
-    this.#mark = undefined;
+    this.#entrySequence = undefined;
   }
 
-  /** Starts over with the replica's mark, which this leader has proposed or inherited. */
+  /** Starts over with the replica's flush entry, which this leader has proposed or inherited. */
   #begin(): void {
     const { replica } = this.#leader;
-    if (replica.flushMarks === undefined) return;
-    this.#mark = replica.sequenceOf(FLUSH_KEY);
-    this.#ranges = replica.flushMarks.prefixes.map((prefix) => ({ prefix, after: null }));
+    if (replica.flushes === undefined) return;
+    this.#entrySequence = replica.sequenceOf(FLUSH_KEY);
+    this.#ranges = replica.flushes.prefixes.map((prefix) => ({ prefix, after: null }));
     this.#awaitsMembers = false;
     this.#mayDrop = true;
   }
 
   /**
    * On a single node, drops all flushed keys at once, without tombstones. The sweep still runs
-   * afterward, and deletes the mark as usual.
+   * afterward, and deletes the flush entry as usual.
    */
   #dropIfAlone(): void {
     const leader = this.#leader;
@@ -115,7 +115,7 @@ export class FlushSweep {
 
   #portion(limit: number): number {
     const leader = this.#leader;
-    if (this.#mark === undefined || this.isMarkUncommitted) return 0;
+    if (this.#entrySequence === undefined || this.isFlushUncommitted) return 0;
     if (this.#ranges.length > 0) {
       if (leader.replica.reclaimBytesMax < 0) return 0;
       if (!leader.replica.indexes.hasKeyOrder) {
@@ -129,30 +129,30 @@ export class FlushSweep {
       return limit;
     }
     if (leader.commitWatermark >= this.#sweptAt || INJECTED_BUG === "flush-ended-early") {
-      this.#reduceMark();
+      this.#reduceEntry();
     }
     return 0;
   }
 
   /**
-   * Deletes the flush mark. If a lagging member may still need the mark, it is rewritten instead,
-   * to cover only the flushes of whole databases.
+   * Deletes the flush entry. If a lagging member may still need it, it is rewritten instead, to
+   * cover only the flushes of whole databases.
    */
-  #reduceMark(): void {
+  #reduceEntry(): void {
     const leader = this.#leader;
-    const marks = leader.replica.flushMarks;
-    const value = this.#mayMemberNeedMark() ? marks?.withoutParts() : undefined;
+    const flushes = leader.replica.flushes;
+    const value = this.#mayMemberNeedEntry() ? flushes?.withoutParts() : undefined;
     this.#awaitsMembers = value !== undefined;
-    if (this.#awaitsMembers && !marks?.hasParts) return;
+    if (this.#awaitsMembers && !flushes?.hasParts) return;
     leader.propose([{ key: FLUSH_KEY, value }], undefined);
-    if (!this.#awaitsMembers) this.#mark = undefined;
+    if (!this.#awaitsMembers) this.#entrySequence = undefined;
   }
 
   /**
-   * Whether a member may lack some of the sweep's tombstones. If that member got the mark's
+   * Whether a member may lack some of the sweep's tombstones. If that member got the flush entry's
    * deletion first, it would show the flushed keys again.
    */
-  #mayMemberNeedMark(): boolean {
+  #mayMemberNeedEntry(): boolean {
     if (INJECTED_BUG === "flush-ended-early") return false;
     if (INJECTED_BUG === "flush-ended-at-quorum") return false;
     return this.allowsEarlyReply && !this.#leader.isHeldByAll(this.#sweptAt);
@@ -161,14 +161,14 @@ export class FlushSweep {
   /** Walks over the next `limit` keys, and returns tombstones for the hidden ones. */
   #nextTombstones(limit: number): Write[] {
     const { replica } = this.#leader;
-    const { flushMarks } = replica;
+    const { flushes } = replica;
     const tombstones: Write[] = [];
     let passed = 0;
     let bytes = 0;
     for (let range = this.#ranges.pop(); range !== undefined; range = this.#ranges.pop()) {
       for (const entry of replica.walkStored({ ...range, values: false })) {
         const { key, value = "", valueBytes = value.length } = entry;
-        if (flushMarks?.hides(entry)) {
+        if (flushes?.hides(entry)) {
           tombstones.push({ key, value: undefined });
           bytes += key.length + valueBytes;
         }

@@ -19,9 +19,9 @@ import {
   type CollectionMember,
   type End,
   type MemberHeader,
+  NAME_HASH_LENGTH,
   PREFIX_LENGTH,
   prefixOf,
-  SLOT_LENGTH,
   valueLengthOf,
 } from "../../entries/collections/member-entry.ts";
 import {
@@ -384,22 +384,21 @@ export class Collection {
   }
 
   /**
-   * Returns a page of about `count` members, starting at the slot `cursor`. A member's slot is a
-   * hash of its name. A member that exists throughout a scan appears on one of the pages. `startOf`
-   * rounds a slot down to the nearest slot at which a page may start. Lists and streams can't be
-   * scanned.
+   * Returns a page of about `count` members, starting at the name hash `cursor`. A member that
+   * exists throughout a scan appears on one of the pages. `startOf` rounds a name hash down to the
+   * nearest name hash at which a page may start. Lists and streams can't be scanned.
    */
-  scan(cursor: number, count: number, startOf = (slot: number) => slot): MemberPage {
+  scan(cursor: number, count: number, startOf = (nameHash: number) => nameHash): MemberPage {
     if (this.#id === "") return { members: [], cursor: 0 };
     const prefix = prefixOf(this.#id);
     const members = this.#members;
     if (members instanceof SeparateMembers) {
-      const ahead = this.view.listing.from(prefix, prefix + toDigits(cursor, SLOT_LENGTH));
-      const { items, next } = pageBySlot(ahead, slotIn, { count, startOf });
+      const ahead = this.view.listing.from(prefix, prefix + toDigits(cursor, NAME_HASH_LENGTH));
+      const { items, next } = pageByNameHash(ahead, nameHashIn, { count, startOf });
       return { members: items.flatMap((key) => members.read(key) ?? []), cursor: next };
     }
     const ahead = packedFrom(members as PackedMembers, prefix, cursor);
-    const { items, next } = pageBySlot(ahead, ({ slot }) => slot, { count, startOf });
+    const { items, next } = pageByNameHash(ahead, ({ nameHash }) => nameHash, { count, startOf });
     return { members: items.map(({ member }) => this.held(member)), cursor: next };
   }
 
@@ -487,27 +486,28 @@ export class Collection {
 }
 
 /**
- * Returns one page of the items, which must be sorted by slot. The result's `next` is the slot at
- * which the next page starts, or 0 after the last page.
+ * Returns one page of the items, which must be sorted by name hash. The result's `next` is the name
+ * hash at which the next page starts, or 0 after the last page.
  */
-function pageBySlot<Item>(
+function pageByNameHash<Item>(
   ahead: Iterable<Item>,
-  slotOfItem: (item: Item) => number,
-  { count, startOf }: { count: number; startOf: (slot: number) => number },
+  nameHashOfItem: (item: Item) => number,
+  { count, startOf }: { count: number; startOf: (nameHash: number) => number },
 ) {
   const items: Item[] = [];
   let last = -1;
   for (const item of ahead) {
-    const slot = slotOfItem(item);
-    if (items.length >= count && startOf(slot) > last) return { items, next: startOf(slot) };
+    const nameHash = nameHashOfItem(item);
+    if (items.length >= count && startOf(nameHash) > last)
+      return { items, next: startOf(nameHash) };
     items.push(item);
-    last = slot;
+    last = nameHash;
   }
   return { items, next: 0 };
 }
 
-function slotIn(key: string): number {
-  return fromDigits(key.slice(PREFIX_LENGTH, PREFIX_LENGTH + SLOT_LENGTH));
+function nameHashIn(key: string): number {
+  return fromDigits(key.slice(PREFIX_LENGTH, PREFIX_LENGTH + NAME_HASH_LENGTH));
 }
 
 export function packedOrderOf(type: CollectionType): PackedOrder {

@@ -106,7 +106,7 @@ export class Hash extends Collection {
     return ranks.map((rank) => this.at(rank, values));
   }
 
-  override scan(cursor: number, count: number, startOf?: (slot: number) => number): MemberPage {
+  override scan(cursor: number, count: number, startOf?: (nameHash: number) => number): MemberPage {
     const page = super.scan(cursor, count, startOf);
     return { ...page, members: page.members.filter((field) => !this.view.hasExpired(field)) };
   }

@@ -4,22 +4,22 @@
  *
  * | type | name | value | the key after the collection's prefix | ordered by |
  * |---|---|---|---|---|
- * | hash | field | its value | slot, name | key |
- * | set | member | empty | slot, name | key |
- * | zset | member | score, 8 sortable bytes | slot, name | score, then name |
+ * | hash | field | its value | name hash, name | key |
+ * | set | member | empty | name hash, name | key |
+ * | zset | member | score, 8 sortable bytes | name hash, name | score, then name |
  * | list | position | element | name | key |
  * | stream | ID | fields | name | key |
  *
- * The *slot* is a hash of the name. It serves as the cursor of HSCAN and similar commands, so a
- * cursor is valid at every node. A *long* name is truncated in the key and followed by its digest.
- * The rest of that name is stored in the value.
+ * The *name hash* serves as the cursor of HSCAN and similar commands, so
+ * a cursor is valid at every node. A *long* name is truncated in the key and followed by its
+ * digest. The rest of that name is stored in the value.
  */
 
 import { sha256Text } from "#base/encoding/hash.ts";
 import { DESCRIPTORS, type Descriptor } from "#base/keyspace/collection-types.ts";
 import { INTERNAL_PREFIX } from "../keys/internal-keys.ts";
 import { GROUP_TAG } from "./group-records.ts";
-import { hasStableSlots, ID_LENGTH, toDigits } from "./metadata.ts";
+import { hasStableNameHashes, ID_LENGTH, toDigits } from "./metadata.ts";
 
 export interface CollectionMember {
   readonly name: string;
@@ -49,14 +49,14 @@ export const KIND_AT = INTERNAL_PREFIX.length;
  */
 export const SCORED_KIND = DESCRIPTORS.zset.code.charCodeAt(0);
 export const PREFIX_LENGTH = KIND_AT + ID_LENGTH;
-export const SLOT_LENGTH = 5;
-/** The number of slots. A member's slot is a hash of its name, and is part of its key. */
-export const SLOTS = 2 ** 30;
+export const NAME_HASH_LENGTH = 5;
+/** The number of possible name hashes. A member's name hash is part of its key. */
+export const NAME_HASHES = 2 ** 30;
 /** The longest member name that fits in a key. The rest of a longer name is stored in the value. */
 export const INLINE_LENGTH = 128;
 export const SCORE_LENGTH = 8;
 export const DIGEST_LENGTH = 27;
-const NAME_AT = PREFIX_LENGTH + SLOT_LENGTH;
+const NAME_AT = PREFIX_LENGTH + NAME_HASH_LENGTH;
 
 const BY_KIND: Descriptor[] = [];
 for (const each of Object.values(DESCRIPTORS)) BY_KIND[each.code.charCodeAt(0)] = each;
@@ -89,7 +89,7 @@ export function idOfMember(key: string): string {
 
 export function memberKey(prefix: string, name: string): string {
   if (isPositional(prefix)) return prefix + name;
-  return prefix + toDigits(slotOf(prefix, name), SLOT_LENGTH) + shortName(name);
+  return prefix + toDigits(nameHashOf(prefix, name), NAME_HASH_LENGTH) + shortName(name);
 }
 
 /**
@@ -159,13 +159,13 @@ function hasValueLength(key: string): boolean {
 }
 
 /**
- * Returns the member's slot, a hash of its name. In a collection from before feature level 8, the
- * hash also covers the ID. The hash is FNV-1a (Fowler, Noll, Vo; public domain). It is part of
+ * Returns the member's name hash. In a collection from before feature level 8,
+ * the hash also covers the ID. The hash is FNV-1a (Fowler, Noll, Vo; public domain). It is part of
  * stored keys, so it must never change.
  */
-export function slotOf(prefix: string, name: string): number {
+export function nameHashOf(prefix: string, name: string): number {
   let hash = 0x811c9dc5;
-  const hashedEnd = hasStableSlots(prefix, KIND_AT) ? KIND_AT : PREFIX_LENGTH;
+  const hashedEnd = hasStableNameHashes(prefix, KIND_AT) ? KIND_AT : PREFIX_LENGTH;
   for (let at = KIND_AT; at < hashedEnd; at++) {
     hash = Math.imul(hash ^ prefix.charCodeAt(at), 0x01000193);
   }

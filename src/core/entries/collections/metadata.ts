@@ -77,7 +77,7 @@ export interface Metadata<Kept extends Extra = string> {
  * of the ID can carry one more bit by switching to the other half. Those bits hold the overflow of
  * a large index, which gives a batch 2²⁹ IDs of the same length.
  *
- * The highest bit of the sequence number, which no group reaches, is set for `hasStableSlots`.
+ * The highest bit of the sequence number, which no group reaches, is set for `hasStableNameHashes`.
  */
 export function collectionId(
   type: CollectionType | "chunks",
@@ -85,7 +85,7 @@ export function collectionId(
   index: number,
 ): string {
   const code = type === "chunks" ? CHUNKS_CODE : DESCRIPTORS[type].code;
-  const digits = toDigits(STABLE_MARK + sequence, SEQUENCE_DIGITS) + toDigits(index, INDEX_DIGITS);
+  const digits = toDigits(STABLE_TAG + sequence, SEQUENCE_DIGITS) + toDigits(index, INDEX_DIGITS);
   const excess = Math.floor(index / INDEXES);
   if (excess === 0) return code + digits;
   const moved = Array.from(digits, (digit, at) => {
@@ -96,10 +96,10 @@ export function collectionId(
 }
 
 /**
- * Whether the slots of this collection's members depend only on their names, and not on the ID that
- * starts at `idAt`. That is so if the collection was created at feature level 8 or later.
+ * Whether the name hashes of this collection's members depend only on their names, and not on the
+ * ID that starts at `idAt`. That is so if the collection was created at feature level 8 or later.
  */
-export function hasStableSlots(text: string, idAt = 0): boolean {
+export function hasStableNameHashes(text: string, idAt = 0): boolean {
   return ((text.charCodeAt(idAt + 1) - FIRST_DIGIT) & STABLE_BIT) !== 0;
 }
 
@@ -193,9 +193,9 @@ export function memoryOfMembers(value: string): number {
 
 const FIRST_DIGIT = 0x30;
 const BASE = 64;
-/** The bit for `hasStableSlots`, in the first digit of an ID. */
+/** The bit for `hasStableNameHashes`, in the first digit of an ID. */
 const STABLE_BIT = BASE / 2;
-const STABLE_MARK = STABLE_BIT * BASE ** (SEQUENCE_DIGITS - 1);
+const STABLE_TAG = STABLE_BIT * BASE ** (SEQUENCE_DIGITS - 1);
 const INDEXES = BASE ** INDEX_DIGITS;
 
 const digitBytes = createTextBytes(16);

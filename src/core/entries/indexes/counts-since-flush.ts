@@ -1,10 +1,10 @@
 /**
  * Counts the keys that were written to a database after a flush of the whole database. The counts
  * are derived from the entries alone, so every replica has them, no matter how it received the
- * flush mark.
+ * flush entry.
  */
 import { madeProgress } from "#base/work/progress.ts";
-import type { FlushMarks } from "../flush-marks.ts";
+import type { Flushes } from "../flush-entry.ts";
 import { clientVersionAt } from "../formats/body.ts";
 import { compareVersions, type Version } from "../formats/version.ts";
 import type { EntryStore } from "../store/entry-store.ts";
@@ -18,7 +18,7 @@ interface Flushed {
 
 export class CountsSinceFlush {
   readonly #store: EntryStore;
-  #marks: FlushMarks | undefined;
+  #flushes: Flushes | undefined;
   #databases = new Map<number, Flushed>();
 
   constructor(store: EntryStore) {
@@ -30,7 +30,7 @@ export class CountsSinceFlush {
   }
 
   /**
-   * Returns the counts of the keys since the flush. Undefined unless a flush mark covers the whole
+   * Returns the counts of the keys since the flush. Undefined unless a flush entry covers the whole
    * database.
    */
   of(database: number): DatabaseCounts | undefined {
@@ -45,16 +45,16 @@ export class CountsSinceFlush {
   }
 
   /**
-   * Switches to these flush marks. Each new mark costs a pass over the entries that are newer than
-   * it.
+   * Switches to these flushes. Each new flush entry costs a pass over the entries that are newer
+   * than it.
    */
-  follow(marks: FlushMarks | undefined, byVersion: VersionOrder): void {
-    if (marks === this.#marks) return;
+  follow(flushes: Flushes | undefined, byVersion: VersionOrder): void {
+    if (flushes === this.#flushes) return;
     const earlier = this.#databases;
     const added = new Map<number, Flushed>();
-    this.#marks = marks;
+    this.#flushes = flushes;
     this.#databases = new Map();
-    for (const [database, version] of marks?.databases ?? []) {
+    for (const [database, version] of flushes?.databases ?? []) {
       const known = earlier.get(database);
       const isKnown = known !== undefined && compareVersions(known.version, version) === 0;
       const flushed = isKnown ? known : { version, counts: new DatabaseCounts() };
@@ -88,15 +88,15 @@ export class CountsSinceFlush {
   }
 
   /**
-   * Whether the record was written after the flush mark, and so is visible. This is the opposite of
-   * `FlushMarks.hides`, but does not decode the record.
+   * Whether the record was written after the flush entry, and so is visible. This is the opposite
+   * of `Flushes.hides`, but does not decode the record.
    */
-  #isNewer(number: number, mark: Version): boolean {
+  #isNewer(number: number, flush: Version): boolean {
     const { records } = this.#store;
     const sequence = records.sequence(number);
-    if (sequence <= mark.sequence) return false;
+    if (sequence <= flush.sequence) return false;
     const { bytes, bodyStart } = records.body(number);
     const written = clientVersionAt(bytes, bodyStart) ?? { epoch: records.epoch(number), sequence };
-    return compareVersions(written, mark) > 0;
+    return compareVersions(written, flush) > 0;
   }
 }

@@ -1,5 +1,5 @@
 /**
- * Finds the runs of neighboring keys that a flush mark hides, so that listings can jump over them.
+ * Finds the runs of neighboring keys that a flush entry hides, so that listings can jump over them.
  * The search compares only versions. Long runs are cached, so only the first listing has to scan
  * each.
  */
@@ -7,7 +7,7 @@
 import { PAST_ALL_KEYS } from "#base/encoding/binary-keys.ts";
 import { countWhile } from "#base/structures/arrays.ts";
 import { madeProgress } from "#base/work/progress.ts";
-import { type FlushMarks, isUpTo } from "../flush-marks.ts";
+import { type Flushes, isUpTo } from "../flush-entry.ts";
 import type { Version } from "../formats/version.ts";
 import { databaseOf, storedKey } from "../keys/databases.ts";
 import { compareKeys } from "../keys/key-order.ts";
@@ -29,7 +29,7 @@ const RUNS_MAX = 4_096;
 
 /**
  * The most entries that are scanned to find the keys written since a flush. Scanning this many
- * takes a few milliseconds. If more entries are newer than the flush mark, the scan is skipped.
+ * takes a few milliseconds. If more entries are newer than the flush entry, the scan is skipped.
  */
 const NEWER_ENTRIES_MAX = 65_536;
 
@@ -60,7 +60,7 @@ export class HiddenRuns {
   readonly #data: Data;
   /** The cached runs of hidden keys, by database and in key order. */
   readonly #runs = new Map<number, Run[]>();
-  /** The version of the flush marks for which the cached runs were found. */
+  /** The version of the flushes for which the cached runs were found. */
   #version: Version | undefined;
 
   constructor(data: Data) {
@@ -76,22 +76,22 @@ export class HiddenRuns {
    * call is limited, so the run may be longer than the result.
    */
   lengthAt(ranks: Ranks, rank: number): number {
-    const marks = this.#currentMarks();
-    if (marks === undefined) return 0;
+    const flushes = this.#currentFlushes();
+    if (flushes === undefined) return 0;
     const { records } = this.#data;
-    const mark = marks.hidingRecord(records, ranks.numberAt(rank));
-    if (mark === undefined) return 0;
+    const flush = flushes.hidingRecord(records, ranks.numberAt(rank));
+    if (flush === undefined) return 0;
     const key = ranks.keyAt(rank);
     const database = databaseOf(key);
     if (this.#data.sinceFlush.of(database)?.keys === 0) return ranks.size - rank;
-    const runs = this.#runs.getOrInsertComputed(database, () => this.#between(database, marks));
+    const runs = this.#runs.getOrInsertComputed(database, () => this.#between(database, flushes));
     const at = endedBy(runs, key);
     const next = runs[at];
     const nextRank = next === undefined ? ranks.size : ranks.rank(next.first);
     if (next !== undefined && nextRank <= rank) return ranks.rank(next.end) - rank;
-    const limit = Math.min(rank + READ_AT_ONCE, nextRank, ranks.rank(mark.prefix + PAST_ALL_KEYS));
+    const limit = Math.min(rank + READ_AT_ONCE, nextRank, ranks.rank(flush.prefix + PAST_ALL_KEYS));
     let end = rank + 1;
-    while (end < limit && isUpTo(records.clientVersion(ranks.numberAt(end)), mark)) end++;
+    while (end < limit && isUpTo(records.clientVersion(ranks.numberAt(end)), flush)) end++;
     madeProgress();
     if (end - rank < RUN_KEYS_MIN || runs.length >= RUNS_MAX) return end - rank;
     const run = { first: key, end: `${ranks.keyAt(end - 1)}\0` };
@@ -106,7 +106,7 @@ export class HiddenRuns {
    * was given a value.
    */
   written(key: string, database: number): void {
-    const runs = this.#currentMarks() && this.#runs.get(database);
+    const runs = this.#currentFlushes() && this.#runs.get(database);
     if (runs === undefined) return;
     const at = endedBy(runs, key);
     const run = runs[at];
@@ -119,9 +119,9 @@ export class HiddenRuns {
    * Returns the hidden runs of a flushed database, as the ranges between the keys that were written
    * since the flush. Returns none if those keys are too many or too costly to find.
    */
-  #between(database: number, marks: FlushMarks): Run[] {
+  #between(database: number, flushes: Flushes): Run[] {
     const { store, records, byVersion } = this.#data;
-    const flushed = marks.databases.get(database)?.sequence;
+    const flushed = flushes.databases.get(database)?.sequence;
     if (flushed === undefined || byVersion.countAbove(flushed) > NEWER_ENTRIES_MAX) return [];
     const isNewKey = (it: number) => !records.isTombstone(it) && store.databaseOf(it) === database;
     const numbers = byVersion.above(flushed).filter(isNewKey).take(RUNS_MAX).toArray();
@@ -133,18 +133,18 @@ export class HiddenRuns {
   }
 
   /**
-   * Returns the current flush marks. If they have changed, it forgets the cached runs, because an
-   * election may have discarded the mark that hid those keys.
+   * Returns the current flushes. If they have changed, it forgets the cached runs, because an
+   * election may have discarded the flush entry that hid those keys.
    */
-  #currentMarks(): FlushMarks | undefined {
-    const marks = this.#data.live.flushMarks;
-    const version = marks?.version;
+  #currentFlushes(): Flushes | undefined {
+    const flushes = this.#data.live.flushes;
+    const version = flushes?.version;
     if (version?.epoch === this.#version?.epoch && version?.sequence === this.#version?.sequence) {
-      return marks;
+      return flushes;
     }
     this.#runs.clear();
     this.#version = version;
-    return marks;
+    return flushes;
   }
 }
 

@@ -1,6 +1,6 @@
 /** Counts a replica's records that have a value, and indexes those with a TTL by expiry time. */
 
-import { FLUSH_KEY, FlushMarks } from "../flush-marks.ts";
+import { FLUSH_KEY, Flushes } from "../flush-entry.ts";
 import type { ImagePart, ImageReader, ImageWriter } from "../formats/image.ts";
 import { ALL_DATABASES, type EvictionScope } from "../keys/databases.ts";
 import { ChunkedArray } from "../store/chunked-array.ts";
@@ -24,7 +24,7 @@ export class LiveKeys implements ImagePart {
   readonly fieldExpiries = new ExpiryIndex();
   /**
    * The counts of keys written since a flush. Read them through `IndexedStore.sinceFlush`, which
-   * first updates them for new flush marks.
+   * first updates them for new flushes.
    */
   readonly sinceFlush: CountsSinceFlush;
   readonly #store: EntryStore;
@@ -40,10 +40,10 @@ export class LiveKeys implements ImagePart {
   #expiringKeys = 0;
   #internal = 0;
   /**
-   * The cached flush marks, which every read needs. Null if FLUSH_KEY may have changed since they
+   * The cached flushes, which every read needs. Null if FLUSH_KEY may have changed since they
    * were parsed.
    */
-  #flushMarks: FlushMarks | undefined | null = null;
+  #flushes: Flushes | undefined | null = null;
 
   constructor(store: EntryStore) {
     this.#store = store;
@@ -55,13 +55,13 @@ export class LiveKeys implements ImagePart {
     return this.#internal;
   }
 
-  get flushMarks(): FlushMarks | undefined {
-    if (this.#flushMarks === null) {
+  get flushes(): Flushes | undefined {
+    if (this.#flushes === null) {
       const number = this.#store.find(FLUSH_KEY);
       const entry = number === NO_RECORD ? undefined : this.#store.records.entry(number);
-      this.#flushMarks = FlushMarks.of(entry);
+      this.#flushes = Flushes.of(entry);
     }
-    return this.#flushMarks;
+    return this.#flushes;
   }
 
   /** The number of records with a TTL, including internal keys and hash fields. */
@@ -107,7 +107,7 @@ export class LiveKeys implements ImagePart {
   *restore(from: ImageReader): Generator<undefined> {
     this.#expiringKeys = from.integer();
     this.#internal = from.integer();
-    this.#flushMarks = null;
+    this.#flushes = null;
     for (const part of [this.internalExpiries, this.fieldExpiries, this.#positions]) {
       yield* part.restore(from);
     }
@@ -176,9 +176,9 @@ export class LiveKeys implements ImagePart {
 
   #countInternal(number: number, sign: 1 | -1): void {
     this.#internal += sign;
-    // Drop the cached marks if this may be FLUSH_KEY. Comparing the length rules out nearly all
+    // Drop the cached flushes if this may be FLUSH_KEY. Comparing the length rules out nearly all
     // other keys, without decoding them.
-    if (this.#store.records.keyBytes(number) === FLUSH_KEY.length) this.#flushMarks = null;
+    if (this.#store.records.keyBytes(number) === FLUSH_KEY.length) this.#flushes = null;
   }
 
   renumber(from: number, to: number): void {

@@ -2,7 +2,7 @@
  * A moment that can be listed in key order, any number of times. A listing merges the replica's
  * current keys with the keys that were deleted since.
  */
-import { masked } from "../flush-marks.ts";
+import { masked } from "../flush-entry.ts";
 import type { Entry } from "../formats/entry.ts";
 import { isTombstone } from "../formats/packed-entry.ts";
 import { compareVersions } from "../formats/version.ts";
@@ -64,6 +64,6 @@ export class ListedMoment extends Moment {
 
   #listed(current: Entry, { values }: KeyRange): Entry {
     const entry = this.earlier(current, values);
-    return this.flushMarks?.hides(entry) ? masked(entry) : entry;
+    return this.flushes?.hides(entry) ? masked(entry) : entry;
   }
 }

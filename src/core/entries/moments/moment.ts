@@ -5,12 +5,13 @@
  * sequence number shows that it is new. The exception is a *late* entry, whose number is not above
  * all those of the moment. The moment then notes that the key was absent.
  *
- * A moment has the flush marks of its own time. The replica may have a later flush, or may have
- * dropped a mark before all of its keys. An entry that the moment's marks hide is never copied.
+ * A moment has the flushes of its own time. The replica may have a later flush, or may have
+ * dropped a flush entry before all of its keys. An entry that the moment's flushes hide is never
+ * copied.
  *
  * The subclasses walk a moment in different orders, and each copies only what its walk needs.
  */
-import type { FlushMarks } from "../flush-marks.ts";
+import type { Flushes } from "../flush-entry.ts";
 import type { Entry } from "../formats/entry.ts";
 import { isTombstone } from "../formats/packed-entry.ts";
 import type { Version } from "../formats/version.ts";
@@ -27,14 +28,14 @@ export class Moment implements Disposable {
   protected readonly live: EntryStore;
   /** The earlier entries of keys that have changed, in no order. */
   protected readonly kept = new EntryStore();
-  protected readonly flushMarks: FlushMarks | undefined;
+  protected readonly flushes: Flushes | undefined;
   readonly #stopListening: () => void;
   #newest: number;
   #hasLateEntries = false;
 
   constructor(replica: Replica) {
     this.replica = replica;
-    this.flushMarks = replica.flushMarks;
+    this.flushes = replica.flushes;
     this.#newest = replica.newest;
     this.kept.loadOrder = "random";
     const { store, end } = replica.listen({ changing: (at, next) => this.changing(at, next) });
@@ -53,7 +54,7 @@ export class Moment implements Disposable {
    */
   get(key: string): Entry | undefined {
     const entry = this.stored(key);
-    return this.flushMarks?.hides(entry) ? undefined : entry;
+    return this.flushes?.hides(entry) ? undefined : entry;
   }
 
   /**
@@ -82,7 +83,7 @@ export class Moment implements Disposable {
 
   /** Whether the moment has this entry of the replica, and no flush hides it. */
   protected shows(current: Entry): boolean {
-    if (this.isNew(current) || this.flushMarks?.hides(current)) return false;
+    if (this.isNew(current) || this.flushes?.hides(current)) return false;
     return !this.#hasLateEntries || this.kept.findFor(current) === NO_RECORD;
   }
 

@@ -7,9 +7,9 @@
 import {
   DIGEST_LENGTH,
   INLINE_LENGTH,
+  NAME_HASH_LENGTH,
   PREFIX_LENGTH,
   SCORE_LENGTH,
-  SLOT_LENGTH,
 } from "../collections/member-entry.ts";
 import { type BodyBytes, storedValueIn, valueStartAt } from "../formats/body.ts";
 import { WORD_BASE, WORD_BYTES } from "./bulk-sort.ts";
@@ -50,7 +50,10 @@ export class ScoreProbe {
     let at = 0;
     for (; at < PREFIX_LENGTH; at++) units[at] = bytes[keyStart + at] as number;
     for (; at < NAME_AT; at++) units[at] = bytes[scoreStart + at - PREFIX_LENGTH] as number;
-    for (let next = keyStart + PREFIX_LENGTH + SLOT_LENGTH; next < bodyStart && at < REST_AT;) {
+    for (
+      let next = keyStart + PREFIX_LENGTH + NAME_HASH_LENGTH;
+      next < bodyStart && at < REST_AT;
+    ) {
       const byte = bytes[next++] as number;
       units[at++] = byte > 0x7f ? decoded(byte, bytes[next++] as number) : byte;
     }
@@ -74,7 +77,10 @@ export class ScoreProbe {
     }
     // The name is UTF-8 in the key, so offsets in it differ from those in the probe. A comparison
     // therefore can't skip into the middle of the name.
-    return difference(this.#compareName(body, keyStart + PREFIX_LENGTH + SLOT_LENGTH), NAME_AT);
+    return difference(
+      this.#compareName(body, keyStart + PREFIX_LENGTH + NAME_HASH_LENGTH),
+      NAME_AT,
+    );
   }
 
   #compareName(body: BodyBytes, nameStart: number): number {
@@ -100,7 +106,7 @@ export class ScoreProbe {
 export function scoredWord(body: BodyBytes, keyBytes: number, from: number): number {
   const { bytes, bodyStart, bodyEnd } = body;
   const keyStart = bodyStart - keyBytes;
-  const nameStart = keyStart + PREFIX_LENGTH + SLOT_LENGTH;
+  const nameStart = keyStart + PREFIX_LENGTH + NAME_HASH_LENGTH;
   const restStart = valueStartAt(bytes, bodyStart) + SCORE_LENGTH;
   const restAt = NAME_AT + bodyStart - nameStart - (restStart < bodyEnd ? DIGEST_LENGTH : 0);
   let word = 0;

@@ -7,7 +7,7 @@
 import { KvError } from "#base/errors.ts";
 import { INJECTED_BUG } from "../../contracts/injected-bug.ts";
 import type { Proposer } from "../../contracts/interfaces/proposer.ts";
-import { FLUSH_KEY } from "../../entries/flush-marks.ts";
+import { FLUSH_KEY } from "../../entries/flush-entry.ts";
 import { withChunksJoined } from "../../entries/formats/chunks.ts";
 import type { Entry } from "../../entries/formats/entry.ts";
 import { assertRule } from "../assert-rule.ts";

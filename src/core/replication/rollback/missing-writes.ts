@@ -15,7 +15,7 @@ import { isRecord, memberToJson } from "../../entries/collections/member-json.ts
 import { type Ends, parseMetadata, typeOfId } from "../../entries/collections/metadata.ts";
 import { PackedMembers } from "../../entries/collections/packed-members.ts";
 import { typeFields } from "../../entries/collections/stream-history.ts";
-import { FLUSH_KEY, FlushMarks } from "../../entries/flush-marks.ts";
+import { FLUSH_KEY, Flushes } from "../../entries/flush-entry.ts";
 import { withChunksJoined } from "../../entries/formats/chunks.ts";
 import { type Entry, versionOf } from "../../entries/formats/entry.ts";
 import { isCollection, toJson } from "../../entries/formats/value.ts";
@@ -45,17 +45,19 @@ export function toSave(
 }
 
 /**
- * A large flush is acknowledged before its keys are deleted. If the old state has the mark of one
- * with above < sequence ≤ upTo, returns a function that gives the delete of each entry it hides.
+ * A large flush is acknowledged before its keys are deleted. If the old state has the flush entry
+ * of one with above < sequence ≤ upTo, returns a function that gives the delete of each entry it
+ * hides.
  */
 export function lostFlushIn(old: { replica: Replica; epoch: number }, above: number, upTo: number) {
-  const mark = old.replica.getStored(FLUSH_KEY);
-  if (mark === undefined || !old.replica.hasHiddenKeys || mark.epoch > old.epoch) return undefined;
-  const { epoch, sequence } = mark;
+  const flushEntry = old.replica.getStored(FLUSH_KEY);
+  if (flushEntry === undefined || !old.replica.hasHiddenKeys || flushEntry.epoch > old.epoch)
+    return undefined;
+  const { epoch, sequence } = flushEntry;
   if (sequence <= above || sequence > upTo) return undefined;
-  const marks = FlushMarks.of(mark);
+  const flushes = Flushes.of(flushEntry);
   return (entry: Entry): Entry | undefined =>
-    marks?.hides(entry) ? { key: entry.key, value: undefined, epoch, sequence } : undefined;
+    flushes?.hides(entry) ? { key: entry.key, value: undefined, epoch, sequence } : undefined;
 }
 
 /**

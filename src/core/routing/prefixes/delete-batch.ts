@@ -37,7 +37,7 @@ export async function deleteBatch(
 ): Promise<DeletedBatch> {
   const ordering = leader.replica.indexes.untilKeyOrder(leader.proposer.pacer);
   if (ordering !== undefined) await ordering;
-  if (step.cursor === null) leader.proposer.observer?.flushes(step.prefix);
+  if (step.cursor === null) leader.proposer.observer?.flushing(step.prefix);
   const pick = () => pickKeys(leader, step);
   const { keys, next } = step.cursor === null ? pick() : await time.steps.run(pick);
   if (keys.length === 0) {

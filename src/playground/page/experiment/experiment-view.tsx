@@ -123,7 +123,7 @@ function Results({ experiment, change }: ResultsProps) {
   const again = () => change({ seed: `${(seed + 1) % 1e6}` });
   const traces = experiment.results.flatMap((result) => result.traces);
   const chosen = traces[index];
-  // With a slow follower, remove the delays so that the write's timeline omits its marks for the
+  // With a slow follower, remove the delays so that the write's timeline omits its lines for the
   // expected times, which assume that all followers are alike.
   const copies = chosen?.copies.map((it) => (isSlow ? { ...it, delayMs: null } : it)) ?? [];
   const write = chosen && { ...chosen, copies };

@@ -20,7 +20,7 @@ import { memberToJson } from "#core/entries/collections/member-json.ts";
 import { parseMetadata, typeOfId } from "#core/entries/collections/metadata.ts";
 import { PackedMembers } from "#core/entries/collections/packed-members.ts";
 import { typeFields } from "#core/entries/collections/stream-history.ts";
-import { FLUSH_KEY } from "#core/entries/flush-marks.ts";
+import { FLUSH_KEY } from "#core/entries/flush-entry.ts";
 import { isChunkKey } from "#core/entries/formats/chunks.ts";
 import type { ReadEntry } from "#core/entries/formats/reading.ts";
 import { bytesOf, hasMetadata, isCollection } from "#core/entries/formats/value.ts";

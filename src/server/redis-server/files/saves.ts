@@ -1,7 +1,7 @@
 /** Decides when a node writes Redis's files. Saves run one after another. */
 
 import type { Logger } from "#base/logging/log.ts";
-import { FLUSH_KEY } from "#core/entries/flush-marks.ts";
+import { FLUSH_KEY } from "#core/entries/flush-entry.ts";
 import type { Write } from "#core/entries/formats/entry.ts";
 import { isInternal, isLibraryKey } from "#core/entries/keys/internal-keys.ts";
 import { throwIfBug } from "#core/storage/disk/disk-error.ts";
@@ -149,10 +149,10 @@ export class Saves {
    * Counts clients' changes for the `save` rules. The internal entries of collection members are
    * skipped, because each change of a member also writes the collection's key.
    */
-  wrote(writes: readonly Write[], markedKeys: number): void {
+  wrote(writes: readonly Write[], flushedKeys: number): void {
     for (const { key } of writes) {
       if (isInternal(key) && !isLibraryKey(key) && key !== FLUSH_KEY) continue;
-      this.#changes += key === FLUSH_KEY ? Math.max(1, markedKeys) : 1;
+      this.#changes += key === FLUSH_KEY ? Math.max(1, flushedKeys) : 1;
       this.#parts.ledger.uncover();
     }
   }

@@ -29,7 +29,7 @@ export class ScriptCache {
     load: new ScriptShelf({ scripts: 10_000, bytes: 16 * MIB }),
     eval: new ScriptShelf({ scripts: 1_000, bytes: 8 * MIB }),
   };
-  #flushes = 0;
+  #flushCount = 0;
 
   constructor(peers: Peers, onFlush: () => void) {
     this.#peers = peers;
@@ -73,10 +73,10 @@ export class ScriptCache {
 
   /** Asks the other nodes for a script, and keeps it if one of them has it. */
   async fetch(sha: string): Promise<void> {
-    const flushes = this.#flushes;
+    const flushCount = this.#flushCount;
     const answers = await this.#peers.ask("script.find", [sha]);
     // An answer from before a flush would bring the script back, and then spread it again.
-    if (flushes === this.#flushes) for (const payload of answers) this.#receive(payload);
+    if (flushCount === this.#flushCount) for (const payload of answers) this.#receive(payload);
   }
 
   async flush(): Promise<void> {
@@ -96,7 +96,7 @@ export class ScriptCache {
   }
 
   #clear(): void {
-    this.#flushes += 1;
+    this.#flushCount += 1;
     this.#shelves.load.clear();
     this.#shelves.eval.clear();
     this.#onFlush();

@@ -103,7 +103,7 @@ export class Changes implements ChangeObserver {
     this.#add(ITEM.read, client, key);
   }
 
-  flushes(prefix: string): void {
+  flushing(prefix: string): void {
     if (!this.#flushed.includes(prefix)) this.#flushed.push(prefix);
     this.#add(ITEM.flushed, 0, prefix);
   }

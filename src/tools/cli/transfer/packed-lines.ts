@@ -15,14 +15,16 @@ import type { BackupEntry, EndingMember } from "./backup-format.ts";
 const STRING = String.raw`"(?:[^"\\]|\\.)*"`;
 const START = new RegExp(String.raw`^\{"in":(${STRING}),"(?:packed|piece)":(${STRING})`);
 
-/** The ID and the slot whose earlier line this one replaces. Undefined for other kinds of line. */
-export function placeOfPacked(line: string): { id: string; slot: string } | undefined {
+/**
+ * The ID and the handle whose earlier line this one replaces. Undefined for other kinds of line.
+ */
+export function placeOfPacked(line: string): { id: string; handle: string } | undefined {
   const [, id, part] = START.exec(line) ?? [];
-  return id && part ? { id: JSON.parse(id), slot: AFTER_CHUNK + JSON.parse(part) } : undefined;
+  return id && part ? { id: JSON.parse(id), handle: AFTER_CHUNK + JSON.parse(part) } : undefined;
 }
 
 interface Row {
-  readonly slot: string;
+  readonly handle: string;
   readonly line: string;
 }
 
@@ -33,7 +35,7 @@ export class PackedLines {
 
   constructor(db: Database) {
     this.#db = db;
-    db.run("CREATE TEMP TABLE packed (id, slot, line, PRIMARY KEY (id, slot))");
+    db.run("CREATE TEMP TABLE packed (id, handle, line, PRIMARY KEY (id, handle))");
   }
 
   /** Returns false for a member line of another kind. */
@@ -41,7 +43,7 @@ export class PackedLines {
     const place = placeOfPacked(line);
     if (place === undefined) return false;
     this.#isUsed = true;
-    this.#db.query("REPLACE INTO packed VALUES (?, ?, ?)").run(place.id, place.slot, line);
+    this.#db.query("REPLACE INTO packed VALUES (?, ?, ?)").run(place.id, place.handle, line);
     return true;
   }
 
@@ -50,16 +52,16 @@ export class PackedLines {
   }
 
   /** Removes and yields the parts of a collection that have changed since the last call. */
-  *take(id: string): Generator<{ slot: string; members: EndingMember[] }> {
+  *take(id: string): Generator<{ handle: string; members: EndingMember[] }> {
     if (!this.#isUsed) return;
-    const rows = this.#db.query<Row, [string]>("SELECT slot, line FROM packed WHERE id = ?");
-    for (const { slot, line } of rows.iterate(id)) {
+    const rows = this.#db.query<Row, [string]>("SELECT handle, line FROM packed WHERE id = ?");
+    for (const { handle, line } of rows.iterate(id)) {
       const { base64, from = 0 } = JSON.parse(line) as { base64: string; from?: number };
       const members = new PackedMembers(atob(base64)).all().map(({ name, value, expiresAtMs }) => {
         const unixMs = expiresAtMs === undefined ? undefined : from + expiresAtMs;
         return { name, value, unixMs, endsMs: unixMs };
       });
-      yield { slot, members };
+      yield { handle, members };
     }
     this.#db.query("DELETE FROM packed WHERE id = ?").run(id);
   }
@@ -68,11 +70,11 @@ export class PackedLines {
   joined(entry: BackupEntry): BackupEntry {
     if (entry.pieces === undefined) return entry;
     const { id, pieces: size, bytes, form } = entry.pieces;
-    const sql = "SELECT slot, line FROM packed WHERE id = ? AND slot = ?";
+    const sql = "SELECT handle, line FROM packed WHERE id = ? AND handle = ?";
     let isComplete = true;
     const get = (key: string) => {
-      const slot = AFTER_CHUNK + key.slice(prefixOf(id).length);
-      const row = this.#db.query<Row, string[]>(sql).get(id, slot);
+      const handle = AFTER_CHUNK + key.slice(prefixOf(id).length);
+      const row = this.#db.query<Row, string[]>(sql).get(id, handle);
       isComplete &&= row !== null;
       return { value: row === null ? undefined : bytesOf(valueIn(memberTexts(row.line))) };
     };

@@ -25,15 +25,15 @@ import { PackedLines, placeOfPacked } from "./packed-lines.ts";
  * The unique index of `members` has them in order, so that no large collection is sorted when it is
  * read. `rank` is the member's name, except for a stream's group record, whose name is in `record`.
  *
- * `slot` is the name under which a later line can remove a member: the member's short name, or the
- * part of the collection that holds it. It is empty if it equals `rank`, which spares most members
- * a second index. Removing a slot also removes the rows that have it as `parent`.
+ * `handle` is the name under which a later line can remove a member: the member's short name, or
+ * the part of the collection that holds it. It is empty if it equals `rank`, which spares most
+ * members a second index. Removing a handle also removes the rows that have it as `parent`.
  */
 const SCHEMA = `
   CREATE TEMP TABLE keys (db, key, isCollection, line, PRIMARY KEY (db, key));
   CREATE TEMP TABLE members (
-    id, rank, record, slot, parent, value, endsMs, unixMs, UNIQUE (id, rank, record, slot));
-  CREATE INDEX parts ON members (id, slot) WHERE slot != '';
+    id, rank, record, handle, parent, value, endsMs, unixMs, UNIQUE (id, rank, record, handle));
+  CREATE INDEX parts ON members (id, handle) WHERE handle != '';
   CREATE INDEX children ON members (id, parent) WHERE parent IS NOT NULL`;
 
 /** With a bare parameter and ORDER BY, a query of a small collection takes three times as long. */
@@ -41,7 +41,7 @@ const SELECT_MEMBERS = `
   SELECT iif(record = '', rank, record) AS name, value, endsMs, unixMs
   FROM members WHERE id = ?1 || ''`;
 /** The conditions, one for each index, for the rows that removing `?2` removes. */
-const REMOVED = ["rank = ?2 AND slot = ''", "slot = ?2 AND slot != ''", "parent = ?2"];
+const REMOVED = ["rank = ?2 AND handle = ''", "handle = ?2 AND handle != ''", "parent = ?2"];
 
 export class SortedBackup {
   readonly #db = temporaryDatabase(SCHEMA, { cacheMiB: 8 });
@@ -122,19 +122,19 @@ export class SortedBackup {
     return this.#iterate(`${SELECT_MEMBERS} ORDER BY unixMs DESC NULLS FIRST, name`, id);
   }
 
-  /** The collection and the slot that a member's line changes. */
-  static slotOf(line: string): { id: string; slot: string } {
+  /** The collection and the handle that a member's line changes. */
+  static handleOf(line: string): { id: string; handle: string } {
     const packed = placeOfPacked(line);
     if (packed !== undefined) return packed;
     const { id, member, part, removed = "" } = readBackupMember(line);
-    return { id, slot: member ? (part ?? shortName(member.name)) : removed };
+    return { id, handle: member ? (part ?? shortName(member.name)) : removed };
   }
 
-  /** The members that removing this slot would remove. */
-  inSlot(id: string, slot: string): EndingMember[] {
+  /** The members that removing this handle would remove. */
+  underHandle(id: string, handle: string): EndingMember[] {
     this.#unpack(id);
     const sql = REMOVED.map((it) => `${SELECT_MEMBERS} AND ${it}`).join(" UNION ALL ");
-    return this.#db.query<EndingMember, [string, string]>(sql).all(id, slot);
+    return this.#db.query<EndingMember, [string, string]>(sql).all(id, handle);
   }
 
   /** Keys whose last line is a delete count too. */
@@ -179,15 +179,15 @@ export class SortedBackup {
   }
 
   #unpack(id: string): void {
-    for (const { slot, members } of this.#packed.take(id)) {
-      this.#remove(id, slot);
-      for (const member of members) this.#insert(id, slot, member);
+    for (const { handle, members } of this.#packed.take(id)) {
+      this.#remove(id, handle);
+      for (const member of members) this.#insert(id, handle, member);
     }
   }
 
-  #remove(id: string, slot: string): void {
+  #remove(id: string, handle: string): void {
     for (const it of REMOVED) {
-      this.#db.query(`DELETE FROM members WHERE id = ?1 AND ${it}`).run(id, slot);
+      this.#db.query(`DELETE FROM members WHERE id = ?1 AND ${it}`).run(id, handle);
     }
   }
 
@@ -196,8 +196,8 @@ export class SortedBackup {
     const [rank, record, parent] = isRecord(typeOfBackupId(id), member)
       ? [rankOf(member), name, parentOf(member)]
       : [name, ""];
-    const slot = part ?? shortName(name);
-    const removedBy = [slot === rank ? "" : slot, parent ? shortName(parent) : null];
+    const handle = part ?? shortName(name);
+    const removedBy = [handle === rank ? "" : handle, parent ? shortName(parent) : null];
     const insert = this.#db.query("REPLACE INTO members VALUES (?, ?, ?, ?, ?, ?, ?, ?)");
     insert.run(id, rank, record, ...removedBy, value, endsMs ?? null, unixMs ?? null);
   }

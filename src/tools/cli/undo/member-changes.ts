@@ -30,10 +30,10 @@ export class MemberTracker implements Disposable {
   #replaced: SortedBackup | undefined;
   #shown: Shown | undefined;
   /**
-   * The slots that lines have changed since the previous mark, with what they held then. So a
+   * The handles that lines have changed since the previous mark, with what they held then. So a
    * version of a large collection costs only as much as has changed.
    */
-  readonly #slots = new Map<string, EndingMember[]>();
+  readonly #handles = new Map<string, EndingMember[]>();
 
   add(line: string): void {
     if (line === RESET && this.#replaced === undefined) {
@@ -42,8 +42,9 @@ export class MemberTracker implements Disposable {
     }
     const shown = this.#shown;
     if (shown && !shown.members && !this.#replaced && isMemberLine(line)) {
-      const { id, slot } = SortedBackup.slotOf(line);
-      if (id === shown.id) this.#slots.getOrInsertComputed(slot, () => this.state.inSlot(id, slot));
+      const { id, handle } = SortedBackup.handleOf(line);
+      if (id === shown.id)
+        this.#handles.getOrInsertComputed(handle, () => this.state.underHandle(id, handle));
     }
     this.state.add(line, "");
   }
@@ -54,7 +55,7 @@ export class MemberTracker implements Disposable {
     const { id = "" } = collection ?? {};
     const members = id.startsWith(PACKED_ID_PREFIX) ? byName(this.state.members(id)) : undefined;
     this.#shown = collection && { id, type: collection.type, members };
-    this.#slots.clear();
+    this.#handles.clear();
     this.#replaced?.[Symbol.dispose]();
     this.#replaced = undefined;
     return changes;
@@ -69,8 +70,8 @@ export class MemberTracker implements Disposable {
     if (shown.id !== id || this.#replaced) {
       return [(this.#replaced ?? state).membersByName(shown.id), state.membersByName(id)];
     }
-    const now = this.#slots.keys().flatMap((slot) => state.inSlot(id, slot));
-    return [byName([...this.#slots.values()].flat()), byName(now)];
+    const now = this.#handles.keys().flatMap((handle) => state.underHandle(id, handle));
+    return [byName([...this.#handles.values()].flat()), byName(now)];
   }
 
   [Symbol.dispose](): void {

@@ -2,7 +2,7 @@
 import { expect, spyOn, test } from "bun:test";
 import { runAtOnce } from "#base/scheduling/time-slice.ts";
 import { EvictableKeys } from "#core/entries/evictable-keys.ts";
-import { FLUSH_KEY, FlushMarks } from "#core/entries/flush-marks.ts";
+import { FLUSH_KEY, Flushes } from "#core/entries/flush-entry.ts";
 import { ImagePieceWriter, PieceReader } from "#core/entries/formats/image.ts";
 import { KeyUsage } from "#core/entries/indexes/key-usage.ts";
 import { storedKey } from "#core/entries/keys/databases.ts";
@@ -119,16 +119,16 @@ test("the search for idle collections reads none of their members", async () => 
   expect(cache.replica.collections.members).toBe(1_000);
 });
 
-test("during a flush, the hidden keys go first, and the mark stays", async () => {
+test("during a flush, the hidden keys go first, and the flush entry stays", async () => {
   const cache = new Cache();
   await cache.write(COLD);
-  const value = FlushMarks.format(["", storedKey(2, "")], undefined);
+  const value = Flushes.format(["", storedKey(2, "")], undefined);
   cache.propose([{ key: FLUSH_KEY, value }], undefined);
   await cache.evictBy("lru").write(HOT);
   cache.evict(COLD.length + 1);
   expect(cache.left(COLD)).toBe(0);
   expect(cache.left(HOT)).toBe(HOT.length - 1);
-  expect(cache.replica.flushMarks).toBeDefined();
+  expect(cache.replica.flushes).toBeDefined();
 });
 
 test("a cache that starts from an image goes on where it was", async () => {

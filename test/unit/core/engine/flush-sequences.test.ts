@@ -83,7 +83,7 @@ async function run({ oldKeys, steps, stallMs }: Sequence) {
   group.resume(0, 1);
   await group.outcome(flushed);
   const seen = await group.outcome(Promise.all(replies));
-  await group.untilUnmarked();
+  await group.untilFlushEnds();
   await group.clock.advance(1_000);
   for (const key of KEYS) for (const line of READS) seen.push(await group.ask(argsOf(line, key)));
   return { seen, changed };

@@ -1,4 +1,4 @@
-/** What each reader sees while a flush mark hides keys, in a group in virtual time. */
+/** What each reader sees while a flush entry hides keys, in a group in virtual time. */
 import { afterEach, describe, expect, mock, spyOn, test } from "bun:test";
 import { UNSTOPPABLE } from "#base/scheduling/time-slice.ts";
 import type { Operation } from "#core/contracts/requests/operations.ts";
@@ -49,10 +49,10 @@ async function startGroup(maxMemoryBytes?: number) {
     group.outcome(service.execute({ conditions, operations, unversioned: true }));
   const ask = async (line: string | string[]) =>
     (await execute(operationsOf(line, server))).results[0]?.value;
-  /** Resolves to whether the flush has written a mark. */
+  /** Resolves to whether the flush has written a flush entry. */
   async function flush({ name = "FLUSHDB", prefix = "", keysMax = 0 } = {}) {
     const token = { name: "app", role: "write", prefix } as const;
-    const args = [name, FLUSH_OPTIONS.mayMark, `${keysMax}`, `${keysMax}`];
+    const args = [name, FLUSH_OPTIONS.mayHide, `${keysMax}`, `${keysMax}`];
     const call = callBy({ ...SESSION, token }, { keys: [], args, writes: true });
     const { results } = await execute([call]);
     return isSweeping(results) || mayReplyEarly(results);
@@ -60,7 +60,7 @@ async function startGroup(maxMemoryBytes?: number) {
   const running = () => group.members.filter((member) => member.running);
   async function sweep() {
     held.mockRestore();
-    await group.untilHolds(() => running().every(({ node }) => !node.group.replica.flushMarks));
+    await group.untilHolds(() => running().every(({ node }) => !node.group.replica.flushes));
   }
   const keysAt = ({ service } = group.leader) =>
     [...service.entries()].flatMap((entry) => entry?.key ?? []);
@@ -99,7 +99,7 @@ test("a flush that fits one request is one batch, without events", async () => {
   });
 });
 
-test("a mark hides the old keys from every read, and the sweep keeps the new ones", async () => {
+test("a flush hides the old keys from every read, and the sweep keeps the new ones", async () => {
   const { group, service, ask, flush, sweep, keysAt } = await startGroup();
   expect(await flush()).toBeTrue();
   await ask("SADD tag new");
@@ -144,10 +144,10 @@ test("the leader counts only the new keys, until a flush covers a part of them",
   expect(service.databaseStats(0)).toMatchObject({ keys: 1, expiring: 1 });
 });
 
-test("requests that wait behind a mark stay out of its batch", async () => {
+test("requests that wait behind a flush entry stay out of its batch", async () => {
   const { ask, flush, keysAt } = await startGroup();
   const keyless = (key: string) => ask(["EVAL", `redis.call('SET', '${key}', 1)`, "0"]);
-  // The first mark makes the others wait in one queue.
+  // The first flush entry makes the others wait in one queue.
   await Promise.all([flush(), keyless("before"), flush(), keyless("after")]);
   expect(keysAt()).toEqual(["after"]);
 });
@@ -155,14 +155,15 @@ test("requests that wait behind a mark stay out of its batch", async () => {
 test.each([
   ["packed", "1"],
   ["large", "long".repeat(2_000)],
-])("the expiry of a flushed %s hash's field keeps a write behind the mark", async (_, value) => {
+])("the expiry of a flushed %s hash's field keeps a write behind the flush", async (_, value) => {
   const { group, service, ask } = await startGroup();
   await ask(["HSET", "hash", "old", value]);
   await ask("HPEXPIRE hash 200 FIELDS 1 old");
   const send = (operations: readonly Operation[]) =>
     service.execute({ conditions: [], operations, unversioned: true });
-  const args = ["FLUSHDB", FLUSH_OPTIONS.mayMark, "0", "0"];
-  // While the mark is uncommitted, the field's removal queues behind HSET, and joins its batch.
+  const args = ["FLUSHDB", FLUSH_OPTIONS.mayHide, "0", "0"];
+  // While the flush entry is uncommitted, the field's removal queues behind HSET, and joins its
+  // batch.
   group.stall(0, 1);
   const answers = Promise.all([
     send([callBy(SESSION, { keys: [], args, writes: true })]),
@@ -254,7 +255,7 @@ test("on any member, watches, usage and the status have none of the old keys", a
   }
 });
 
-test("a follower's view during catch-up has the marks of its own moment", async () => {
+test("a follower's view during catch-up has the flushes of its own moment", async () => {
   const { group, flush } = await startGroup();
   await group.untilEqual();
   const { replica } = group.follower(0).node.group;
@@ -391,7 +392,7 @@ test("the next leader hides the same keys, and completes the sweep", async () =>
   expect(keysAt(group.follower(1))).toEqual(["late"]);
 });
 
-test("a group that is far above its limit accepts a mark", async () => {
+test("a group that is far above its limit accepts a flush entry", async () => {
   const { group, ask, flush, sweep } = await startGroup(toProcessBytes(100_000));
   await ask(["SET", "large", "x".repeat(1_000_000)]);
   await group.clock.advance(1_000);

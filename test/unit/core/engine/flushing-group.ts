@@ -58,10 +58,10 @@ export class FlushingGroup extends Changing {
     return this.#run(this.flushCall(options));
   }
 
-  /** The operations that write a mark. */
+  /** The operations that write a flush entry. */
   flushCall({ name = "FLUSHDB", prefix = "" } = {}): Operation[] {
     const token = { name: "app", role: "write", prefix } as const;
-    const call = { keys: [], args: [name, FLUSH_OPTIONS.mayMark, "0", "0"], writes: true };
+    const call = { keys: [], args: [name, FLUSH_OPTIONS.mayHide, "0", "0"], writes: true };
     return [callBy({ ...this.#session(), token }, call)];
   }
 
@@ -75,9 +75,9 @@ export class FlushingGroup extends Changing {
     return [...service.entries()].flatMap((entry) => entry?.key ?? []);
   }
 
-  async untilUnmarked(): Promise<void> {
+  async untilFlushEnds(): Promise<void> {
     const running = this.all.filter((member) => member.running);
-    await this.untilHolds(() => running.every(({ node }) => !node.group.replica.flushMarks));
+    await this.untilHolds(() => running.every(({ node }) => !node.group.replica.flushes));
   }
 
   #session() {

@@ -1,4 +1,4 @@
-/** Scans of collections from before feature level 8, whose slots change with each rewrite. */
+/** Scans of collections from before feature level 8, whose name hashes change with each rewrite. */
 import { expect, spyOn, test } from "bun:test";
 import { PendingMembers } from "#core/engine/collections/pending-members.ts";
 import { expectAllIn, KEPT_IN, namesOf, scanAll } from "../../../redis/scanning.ts";

@@ -34,7 +34,7 @@ describe("a group", () => {
     expect(await group.flush({ prefix: "old:" })).toBe("sweeping");
   });
 
-  test("replies early, and keeps the mark for a member that it has never met", async () => {
+  test("replies early, and keeps the flush entry for a member that it has never met", async () => {
     const group = await start();
     group.stopFollowers(1);
     group.leader.restart();
@@ -42,7 +42,7 @@ describe("a group", () => {
     expect(await group.flush()).toBe("hidden");
     await group.clock.advance(1_000);
     expect(await group.poll()).toBe("");
-    expect(group.replica.flushMarks).toBeDefined();
+    expect(group.replica.flushes).toBeDefined();
   });
 
   test("counts only the new keys at each node, also after an election and a restart", async () => {
@@ -65,7 +65,7 @@ describe("a group", () => {
     expectCounts();
   });
 
-  test("keeps the mark for a member that is away, which never shows an old key again", async () => {
+  test("keeps its entry for an absent member, which never shows an old key again", async () => {
     const group = await start();
     const held = holdSweep();
     await group.flush();
@@ -76,7 +76,7 @@ describe("a group", () => {
     await group.clock.advance(5_000);
     expect(group.replica.keys).toBe(0);
     expect(group.replica.hasHiddenKeys).toBeFalse();
-    expect(group.replica.flushMarks).toBeDefined();
+    expect(group.replica.flushes).toBeDefined();
     // These entries replace tombstones of the sweep, so they arrive only with the last pages.
     await group.fill(200);
     for (let at = 0; at < 200; at++) await group.ask(`DEL old:${at}`);
@@ -84,7 +84,7 @@ describe("a group", () => {
     let mostKeys = 0;
     await group.untilHolds(() => {
       mostKeys = Math.max(mostKeys, away.service.databaseStats(0).keys);
-      return away.node.group.replica.flushMarks === undefined;
+      return away.node.group.replica.flushes === undefined;
     });
     expect(mostKeys).toBe(0);
   });
@@ -97,11 +97,11 @@ describe("a group", () => {
     await group.flush({ prefix: "app/" });
     await group.clock.advance(2_000);
     expect(await group.poll()).toBe("");
-    expect(group.replica.flushMarks?.prefixes).toEqual([""]);
+    expect(group.replica.flushes?.prefixes).toEqual([""]);
     expect(group.leader.service.countsHiddenKeys(0)).toBeFalse();
     expect(group.keysAt()).toEqual(["kept"]);
     await group.remove(group.follower(1).settings.nodeId);
-    await group.untilUnmarked();
+    await group.untilFlushEnds();
   });
 
   test("replies and takes writes while a follower is frozen", async () => {
@@ -111,7 +111,7 @@ describe("a group", () => {
     await group.ask("SET old:1 2");
     await group.clock.advance(1_000);
     group.resume(1);
-    await group.untilUnmarked();
+    await group.untilFlushEnds();
     expect(group.keysAt(group.follower(1))).toEqual(["old:1"]);
   });
 
@@ -127,7 +127,7 @@ describe("a group", () => {
     expect(await group.flush()).toBe("hidden");
     await group.ask("SET old:999 2");
     group.resume(1);
-    await group.untilUnmarked();
+    await group.untilFlushEnds();
     await group.untilEqual();
     expect(group.keysAt(follower)).toEqual(["old:999"]);
   });
@@ -148,7 +148,7 @@ describe("a group", () => {
       await group.flush();
       await group.ask("SET old:1 2");
       group.leader.start();
-      await group.untilUnmarked();
+      await group.untilFlushEnds();
       for (const member of group.all) expect(group.keysAt(member)).toEqual(["old:1"]);
     },
   );
@@ -162,7 +162,7 @@ describe("a group", () => {
     expect(added.service.databaseStats(0).keys).toBe(1);
     expect(group.keysAt(added)).toEqual(["new"]);
     held.mockRestore();
-    await group.untilUnmarked();
+    await group.untilFlushEnds();
     expect(added.node.group.replica.keys).toBe(1);
   });
 
@@ -178,7 +178,7 @@ describe("a group", () => {
     storages.mend("leader");
     await group.untilLed();
     await group.ask("SET new 1");
-    await group.untilUnmarked();
+    await group.untilFlushEnds();
     for (const member of group.all) expect(member.node.group.replica.keys).toBe(1);
   });
 });
@@ -291,7 +291,7 @@ describe("a single node", () => {
     listing.next();
     await node.flush();
     expect(node.replica.keys).toBe(0);
-    await node.untilUnmarked();
+    await node.untilFlushEnds();
     await node.ask("SET young 1");
     const rest = Iterator.from(listing).toArray();
     expect(rest.flatMap((entry) => entry?.key ?? [])).toEqual(["young"]);
@@ -338,7 +338,7 @@ describe("a single node", () => {
     await node.flush();
     expect(node.replica.hasHiddenKeys).toBeTrue();
     held.mockRestore();
-    await node.untilUnmarked();
+    await node.untilFlushEnds();
     expect(node.keysAt()).toEqual([]);
   });
 
@@ -358,7 +358,7 @@ describe("a single node", () => {
       await node.untilLed();
       expect(node.leader.service.databaseStats(0).keys).toBe(0);
       await node.ask("SET new 1");
-      await node.untilUnmarked();
+      await node.untilFlushEnds();
       node.leader.restart();
       await node.untilLed();
       expect(node.keysAt()).toEqual(["new"]);
@@ -371,7 +371,7 @@ describe("a single node", () => {
     await node.flush();
     await node.ask("SET new 1");
     const added = await node.add("added");
-    await node.untilUnmarked();
+    await node.untilFlushEnds();
     expect(node.keysAt(added)).toEqual(["new"]);
     expect(added.node.group.replica.collections.members).toBe(0);
   });

@@ -1,6 +1,6 @@
 /** The IDs of the collections that one batch creates. */
 import { expect, test } from "bun:test";
-import { prefixOf, slotOf } from "#core/entries/collections/member-entry.ts";
+import { nameHashOf, prefixOf } from "#core/entries/collections/member-entry.ts";
 import {
   collectionId,
   formatMetadata,
@@ -23,11 +23,11 @@ test("later IDs differ from all others, and are valid in keys and metadata", () 
   expect(all.map(formatMetadata).map(parseMetadata)).toMatchObject(all);
 });
 
-test("a member has the same slot in every collection, except in those with an old ID", () => {
+test("a member has the same name hash in every collection, except in those with an old ID", () => {
   const ids = [1, 2 ** 40].flatMap((batch) =>
     [0, 2 ** 29 - 1].map((at) => collectionId("set", batch, at)),
   );
-  const slotsIn = (some: string[]) => new Set(some.map((id) => slotOf(prefixOf(id), "a")));
-  expect(slotsIn(ids.map(toOldId)).size).toBe(4);
-  expect(slotsIn(ids).size).toBe(1);
+  const hashesIn = (some: string[]) => new Set(some.map((id) => nameHashOf(prefixOf(id), "a")));
+  expect(hashesIn(ids.map(toOldId)).size).toBe(4);
+  expect(hashesIn(ids).size).toBe(1);
 });

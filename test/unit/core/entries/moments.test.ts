@@ -4,7 +4,7 @@ import * as fc from "fast-check";
 import { runAtOnce } from "#base/scheduling/time-slice.ts";
 import { memberKey, prefixOf } from "#core/entries/collections/member-entry.ts";
 import { collectionId, formatMetadata } from "#core/entries/collections/metadata.ts";
-import { FLUSH_KEY, FlushMarks } from "#core/entries/flush-marks.ts";
+import { FLUSH_KEY, Flushes } from "#core/entries/flush-entry.ts";
 import type { DecodedWrite, Entry } from "#core/entries/formats/entry.ts";
 import { compareVersions } from "#core/entries/formats/version.ts";
 import { isInternal } from "#core/entries/keys/internal-keys.ts";
@@ -45,9 +45,7 @@ const anyWrite = fc.oneof<fc.Arbitrary<DecodedWrite>[]>(
 );
 const anyFlush = fc
   .constantFrom("", "a", "b/")
-  .map(
-    (prefix): DecodedWrite => ({ key: FLUSH_KEY, value: FlushMarks.format([prefix], undefined) }),
-  );
+  .map((prefix): DecodedWrite => ({ key: FLUSH_KEY, value: Flushes.format([prefix], undefined) }));
 
 /** A write has its place in the sequence, and arrives up to `delay` events later. */
 const anyEvent = fc.record({
@@ -147,7 +145,7 @@ test("corrected pages have each key that was live at the start once", () =>
     const isLive = ({ value, expiresAtMs = Infinity }: Entry) =>
       value !== undefined && expiresAtMs > CLOCK_MS;
     // A later flush hides keys from the pages without changing them, so these pages ignore it.
-    const marks = world.replica.flushMarks;
+    const flushes = world.replica.flushes;
     using atStart = new KeysAtStart(world.replica, CLOCK_MS, [prefix]);
     const listed: string[] = [];
     let after: string | null = null;
@@ -156,7 +154,7 @@ test("corrected pages have each key that was live at the start once", () =>
       const page: Entry[] = world.replica.walkStored({ prefix, after }).take(2).toArray();
       after = page[1]?.key ?? null;
       world.advance();
-      const items = page.filter((it) => isLive(it) && !marks?.hides(it));
+      const items = page.filter((it) => isLive(it) && !flushes?.hides(it));
       listed.push(...atStart.corrected(items, after));
     } while (after !== null);
     listed.push(...world.read(atStart.deleted(2)).flat());

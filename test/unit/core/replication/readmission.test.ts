@@ -3,7 +3,7 @@ import { describe, expect, spyOn, test } from "bun:test";
 import { EPOCHS_KEPT, type GroupRecord } from "#core/contracts/protocol/group-record.ts";
 import type { LeadMessage } from "#core/contracts/protocol/messages.ts";
 import { transactionOf } from "#core/contracts/requests/transaction.ts";
-import { FLUSH_KEY, FlushMarks } from "#core/entries/flush-marks.ts";
+import { FLUSH_KEY, Flushes } from "#core/entries/flush-entry.ts";
 import { CHUNKED_ABOVE } from "#core/entries/formats/chunks.ts";
 import type { Link } from "#core/links/network.ts";
 import type { NodeSettings } from "#core/replication/options.ts";
@@ -214,9 +214,9 @@ describe("a removed member that is added again", () => {
 
   test.each([true, false])("saves a lost flush as deletes (removed: %p)", async (isRemoved) => {
     // Only a request starts the sweep, so both keys stay hidden.
-    const mark = { key: FLUSH_KEY, value: FlushMarks.format([""], undefined) };
+    const flushEntry = { key: FLUSH_KEY, value: Flushes.format([""], undefined) };
     const writeMore = ({ group }: DurableGroup) =>
-      void group.leading.node.group.leader?.proposer.propose([mark], undefined);
+      void group.leading.node.group.leader?.proposer.propose([flushEntry], undefined);
     const world = await afterLoss({ writeMore, isRemoved });
     const disk = world.disk(world.old);
     expect(disk.read("lost")?.value).toBe("7");

@@ -81,7 +81,7 @@ test("a single node flushes a database without ordering any keys", async () => {
   const { indexes } = node.replica;
   const built = spyOn(indexes, "whenBuilt");
   expect(await node.flush()).toBe("hidden");
-  await node.untilUnmarked();
+  await node.untilFlushEnds();
   expect(node.replica.keys).toBe(2);
   expect(built).not.toHaveBeenCalled();
 });
@@ -119,7 +119,7 @@ const READERS: Record<string, (node: FlushingGroup) => Promise<void>> = {
   async "the sweep after a flush of a prefix"(node) {
     await node.ask("SET kept 1");
     await node.flush({ prefix: "old:" });
-    await node.untilUnmarked();
+    await node.untilFlushEnds();
     expect(node.replica.keys).toBe(1);
   },
   async "a script that lists in a protected call"(node) {

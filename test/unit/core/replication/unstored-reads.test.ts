@@ -67,7 +67,7 @@ test("a read in the rejected batch is answered, and a write without effect is no
   expect(await atOnce(batch)).toMatchObject([INDETERMINATE, "3", REFUSED, { value: "3" }]);
 });
 
-test("a flush whose mark is unstored holds up no read", async () => {
+test("a flush whose entry is unstored holds up no read", async () => {
   const storages = newStorages();
   const options = { followers: 0, writeQuorum: 0, createStorage: storages.create };
   const group = new FlushingGroup(options, { readsOnFailedDisk: true });

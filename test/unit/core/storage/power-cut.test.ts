@@ -238,7 +238,7 @@ const arbitraryOthers = arbitraryChanges.map((changes) =>
   changes.map((change) => ({ ...changeOf([]), ...change })),
 );
 
-/** Each run starts in the old file format, and gets the upgrade marker at some point. */
+/** Each run starts in the old file format, and raises its feature level at some point. */
 const arbitraryCommits = fc
   .tuple(
     fc.array<readonly GroupChange[]>(

@@ -144,7 +144,7 @@ const arbitraryChange: fc.Arbitrary<GroupChange> = fc
   )
   .map((change) => change as GroupChange);
 
-/** The changes of one turn. Some have the upgrade marker, so a run covers both file formats. */
+/** The changes of one turn. Some raise the feature level, so a run covers both file formats. */
 export const arbitraryChanges = fc.array(
   fc.oneof(
     { weight: 9, arbitrary: arbitraryChange },

@@ -48,7 +48,7 @@ function change(size: number): string[] {
 const keysOf = (lines: readonly string[]) => Object.keys(contentsOf(lines));
 
 async function untilSwept(group: FollowedGroup): Promise<void> {
-  await group.untilHolds(() => group.leader.node.group.replica.flushMarks === undefined);
+  await group.untilHolds(() => group.leader.node.group.replica.flushes === undefined);
 }
 
 test.each([8, 800])("a base, live changes and resuming agree with a backup (%d)", async (size) => {

@@ -2,7 +2,7 @@
 import { expect, test } from "bun:test";
 import { type Random, randomBelow } from "#base/random.ts";
 import type { WatchEvent } from "#core/contracts/requests/watch.ts";
-import { FLUSH_KEY, FlushMarks } from "#core/entries/flush-marks.ts";
+import { FLUSH_KEY, Flushes } from "#core/entries/flush-entry.ts";
 import { toEntry, type Write } from "#core/entries/formats/entry.ts";
 import { storedKey } from "#core/entries/keys/databases.ts";
 import { covers, EVERY_DATABASE } from "#core/entries/keys/internal-keys.ts";
@@ -45,7 +45,7 @@ class Store {
   }
 
   flush(prefix: string): void {
-    const value = FlushMarks.format([prefix], this.replica.flushMarks);
+    const value = Flushes.format([prefix], this.replica.flushes);
     this.#propose([{ key: FLUSH_KEY, value }], () => {
       for (const [key, old] of this.state) {
         if (covers(prefix, key) && this.state.delete(key)) this.flushedValues.add(old);
@@ -55,7 +55,7 @@ class Store {
 
   sweep(limit: number): void {
     const { replica } = this;
-    if (replica.flushMarks === undefined || replica.sequenceOf(FLUSH_KEY) > this.committed) return;
+    if (replica.flushes === undefined || replica.sequenceOf(FLUSH_KEY) > this.committed) return;
     const hidden = [...replica.all()].filter(({ key }) => replica.isHidden(key)).slice(0, limit);
     if (hidden.length === 0 && this.#pending.length > 0) return;
     const keys = hidden.length > 0 ? hidden.map(({ key }) => key) : [FLUSH_KEY];

@@ -33,10 +33,10 @@ export class FollowedGroup extends MemoryCluster {
     for (const line of lines) await this.outcome(this.submit(line));
   }
 
-  /** Flushes database 0 with a mark, as if it had many keys. */
+  /** Flushes database 0 with a flush entry, as if it had many keys. */
   async flush(prefix = ""): Promise<void> {
     const token = { name: "app", role: "write", prefix } as const;
-    const args = ["FLUSHDB", FLUSH_OPTIONS.mayMark, "0", "0"];
+    const args = ["FLUSHDB", FLUSH_OPTIONS.mayHide, "0", "0"];
     const session = { server, protocol: 2, database: 0, token } as const;
     const operations = [callBy(session, { keys: [], args, writes: true })];
     await this.outcome(this.leader.service.execute({ conditions: [], operations }));

@@ -3,7 +3,7 @@ import { expect, test } from "bun:test";
 import { Budget } from "#base/memory/budget.ts";
 import type { TopicHandler } from "#core/contracts/interfaces/peers.ts";
 import type { Proposer } from "#core/contracts/interfaces/proposer.ts";
-import { FLUSH_KEY, FlushMarks } from "#core/entries/flush-marks.ts";
+import { FLUSH_KEY, Flushes } from "#core/entries/flush-entry.ts";
 import { Replica } from "#core/entries/replica.ts";
 import { VirtualClock } from "#playground/simulation/virtual-clock.ts";
 import { Changes } from "#server/redis/tracking/changes.ts";
@@ -77,10 +77,10 @@ test.each([
 ])("%s", (_, partition, reported) => {
   const { leader } = setUp();
   Object.assign(leader, { partition });
-  const marks = FlushMarks.format([""], undefined);
+  const flushes = Flushes.format([""], undefined);
   leader.replica.apply({ key: "swept", value: "1", epoch: 1, sequence: 1 });
   leader.replica.apply({ key: "lock", value: "1", epoch: 1, sequence: 2 });
-  leader.replica.apply({ key: FLUSH_KEY, value: marks, epoch: 1, sequence: 3 });
+  leader.replica.apply({ key: FLUSH_KEY, value: flushes, epoch: 1, sequence: 3 });
   const clock = new VirtualClock();
   const items: string[] = [];
   const peers = { serve() {}, broadcast() {} };

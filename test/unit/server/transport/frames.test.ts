@@ -82,10 +82,10 @@ describe("hello", () => {
     ],
     ["topics~1f~B123~R2~L8~4~2", { purpose: "topics", build: "123" }],
     ["1f~D~J~R2~L8~4~2", { asksToJoin: true, hasDisk: true }],
-  ] as const)("has the bytes of release 1.0.0-rc.3: %s", (marked, facts) => {
+  ] as const)("has the bytes of release 1.0.0-rc.3: %s", (tagged, facts) => {
     const hello = helloOf("n", { instance: "1f", featureLevelMax: 8, ...facts });
-    expect(encode(hello)).toEqual(releasedFrame(marked));
-    expect(decodeFrame(releasedFrame(marked))).toEqual(hello);
+    expect(encode(hello)).toEqual(releasedFrame(tagged));
+    expect(decodeFrame(releasedFrame(tagged))).toEqual(hello);
   });
 
   test.each([
@@ -95,9 +95,9 @@ describe("hello", () => {
     ["1f~L6~4~2", 6],
     ["1f~R1~L7~4~2", 7],
     ["1f~R2~L7~4~2", 7],
-  ])("shows the release that sent %s", (marked, featureLevelMax) => {
+  ])("shows the release that sent %s", (tagged, featureLevelMax) => {
     const hello = helloOf("n", { instance: "1f", featureLevelMax });
-    expect(decodeFrame(releasedFrame(marked))).toEqual(hello);
+    expect(decodeFrame(releasedFrame(tagged))).toEqual(hello);
   });
 
   test("may end with fields that this release does not know", async () => {

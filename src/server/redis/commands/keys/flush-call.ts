@@ -3,7 +3,7 @@
 import { KvError, refusal } from "#base/errors.ts";
 import { flush } from "#core/engine/flush/flush.ts";
 import type { View } from "#core/engine/view.ts";
-import { FLUSH_KEY } from "#core/entries/flush-marks.ts";
+import { FLUSH_KEY } from "#core/entries/flush-entry.ts";
 import { ALL_DATABASES } from "#core/entries/keys/databases.ts";
 import { storedPrefix } from "#core/entries/keys/internal-keys.ts";
 import type { Args } from "../../resp/parser.ts";
@@ -14,11 +14,11 @@ import type { Found } from "../../session/keyspace.ts";
 /** The options after the command's name in a flush call. */
 export const FLUSH_OPTIONS = {
   /**
-   * Allows a flush mark, which hides the keys until a background sweep has deleted them. Two limits
-   * follow, up to which the keys are deleted at once, without a mark. The first applies if the
-   * reply would wait for the sweep, and the second if it would not.
+   * Allows a flush entry, which hides the keys until a background sweep has deleted them. Two
+   * limits follow, up to which the keys are deleted at once, without a flush entry. The first
+   * applies if the reply would wait for the sweep, and the second if it would not.
    */
-  mayMark: "MAYMARK",
+  mayHide: "MAYMARK",
   /** Flushes nothing, and only asks whether a sweep is still deleting flushed keys. */
   poll: "POLL",
 } as const;
@@ -39,7 +39,7 @@ export function evaluateFlush(args: Args, session: Session, view: View): Reply {
   // A token with a prefix removes only its own keys.
   const own = session.token?.prefix ?? "";
   const prefixes = databasesOf(name, session).map((database) => storedPrefix(database, own));
-  if (option === FLUSH_OPTIONS.mayMark) {
+  if (option === FLUSH_OPTIONS.mayHide) {
     // A flush of a key prefix must wait for the sweep before it replies. No replica counts the keys
     // that remain after such a flush, so key counts are wrong until the sweep ends.
     const isEarly = own === "" && view.sweep?.allowsEarlyReply;

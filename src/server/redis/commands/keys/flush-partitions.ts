@@ -53,7 +53,7 @@ export class PartitionFlush {
   async #flushAndWait(partitions: readonly number[]): Promise<void> {
     const { server, keyspace } = this.#client;
     const { lateReply, earlyReply } = BATCH_KEYS_MAX;
-    const options = [FLUSH_OPTIONS.mayMark, `${lateReply}`, `${earlyReply}`];
+    const options = [FLUSH_OPTIONS.mayHide, `${lateReply}`, `${earlyReply}`];
     const results = await this.#flushEach(partitions, options);
     // Wait until this node has the flush, so that INFO reflects it. INFO uses no read barrier
     // itself, and the write's quorum need not include this node.
@@ -94,7 +94,7 @@ export class PartitionFlush {
 
   /**
    * Sends a flush call. It has no keys, so it never shares a transaction: a write that followed the
-   * flush mark in the same batch would be hidden too.
+   * flush entry in the same batch would be hidden too.
    */
   #send(partition: number, options: Args, writes: boolean) {
     const call = callBy(this.#client, { keys: [], args: [this.#name, ...options], writes });

@@ -52,7 +52,7 @@ export class ReportDirectory {
     return { directory, flags: { ...flags }, rows: valid.map(withBasis) };
   }
 
-  /** Marks the row if its report is out of date, and removes the mark if it no longer is. */
+  /** Marks the row if its report is out of date, and undoes that if it no longer is. */
   review(row: Row): void {
     if (row.report === undefined) return;
     row.lacksPage = !existsSync(this.#pathOf(row.page));

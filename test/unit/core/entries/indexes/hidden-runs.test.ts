@@ -1,8 +1,8 @@
-/** Listings beside a flush mark: what they show, and how many records they read for it. */
+/** Listings beside a flush entry: what they show, and how many records they read for it. */
 import { afterEach, expect, mock, spyOn, test } from "bun:test";
 import { randomBelow } from "#base/random.ts";
 import { View } from "#core/engine/view.ts";
-import { FLUSH_KEY, FlushMarks } from "#core/entries/flush-marks.ts";
+import { FLUSH_KEY, Flushes } from "#core/entries/flush-entry.ts";
 import { toEntry } from "#core/entries/formats/entry.ts";
 import { readAll } from "#core/entries/formats/reading.ts";
 import type { KeyRange } from "#core/entries/key-walk.ts";
@@ -31,7 +31,7 @@ class Store {
   }
 
   flush(prefix: string): void {
-    this.write(FLUSH_KEY, FlushMarks.format([prefix], this.replica.flushMarks));
+    this.write(FLUSH_KEY, Flushes.format([prefix], this.replica.flushes));
     for (const key of this.visible) if (covers(prefix, key)) this.visible.delete(key);
   }
 

@@ -44,7 +44,7 @@ test("an eviction leaves no tombstone, takes a sequence number, and is reported"
   proposer.observer = {
     wrote: (writes, writer) => void (writer ?? invalidated.push(...writes.map(({ key }) => key))),
     read() {},
-    flushes() {},
+    flushing() {},
   };
   const [keys, { sequence }] = [node.keysAt(), proposer];
   evicted.length = 0;

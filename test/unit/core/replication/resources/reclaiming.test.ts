@@ -68,11 +68,11 @@ async function startGroup(settings: Partial<NodeSettings> = {}, options: GroupOp
   async function askAtOnce(...commands: string[][]) {
     await group.outcome(start(commands.flatMap((words) => operationsOf(words, server))));
   }
-  async function flushWithMark() {
-    const args = ["FLUSHDB", FLUSH_OPTIONS.mayMark, "0", "0"];
+  async function flushWithSweep() {
+    const args = ["FLUSHDB", FLUSH_OPTIONS.mayHide, "0", "0"];
     await group.outcome(start([callBy(SESSION, { keys: [], args, writes: true })]));
   }
-  return { group, start, send, ask, askAtOnce, flushWithMark, pause, memory, fill, fillHash };
+  return { group, start, send, ask, askAtOnce, flushWithSweep, pause, memory, fill, fillHash };
 }
 
 type GroupOptions = Partial<MemoryClusterOptions>;
@@ -104,7 +104,7 @@ const DELETIONS: Record<string, (group: Group) => Promise<unknown>> = {
     await ask("HSET", "new", "m", UNIT);
     await ask("RENAME", "new", "old");
   },
-  "flushed keys": ({ fill, flushWithMark }) => fill(MEMBERS.length, "old").then(flushWithMark),
+  "flushed keys": ({ fill, flushWithSweep }) => fill(MEMBERS.length, "old").then(flushWithSweep),
   tombstones: deleteLongKeys,
 };
 
@@ -155,10 +155,10 @@ describe.each(["hash", "list", "string"] as const)("a %s that one request", (typ
 
 test("a limit that is lowered during a flush evicts nothing for the flushed members", async () => {
   const started = await startGroup({ eviction: "lru" });
-  const { group, flushWithMark, pause, fillHash, memory } = started;
+  const { group, flushWithSweep, pause, fillHash, memory } = started;
   await fillHash();
   const held = [holdReclaiming(), ...holdCleanup()];
-  await flushWithMark();
+  await flushWithSweep();
   await pause(1_000);
   memory().setLimit(toProcessBytes(2 * SESSIONS.length * UNIT.length));
   group.leader.node.group.memorySettingsChanged();

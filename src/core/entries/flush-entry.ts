@@ -1,7 +1,7 @@
 /**
- * A large flush (such as FLUSHDB) first stores a *mark*, which hides all older keys with a prefix.
- * Those keys are then deleted in the background. This file holds the marks of the flushes whose
- * keys a group member may still have; see engine/flush/DESIGN.md.
+ * A large flush (such as FLUSHDB) first stores a *flush entry*, which hides all older keys with a
+ * prefix. Those keys are then deleted in the background. This file reads that entry, which lists
+ * the flushes whose keys a group member may still have; see engine/flush/DESIGN.md.
  */
 import { type Entry, versionOf } from "./formats/entry.ts";
 import { compareVersions, type Version } from "./formats/version.ts";
@@ -11,8 +11,8 @@ import type { Records } from "./store/records.ts";
 
 export const FLUSH_KEY = `${INTERNAL_PREFIX}flush`;
 
-/** One flush mark. The value of FLUSH_KEY is a JSON list of them. */
-interface StoredMark {
+/** One flush. The value of FLUSH_KEY is a JSON list of them. */
+interface StoredFlush {
   readonly prefix: string;
   /**
    * The version of the flush. If absent, the flush has the version of the FLUSH_KEY entry itself.
@@ -21,67 +21,67 @@ interface StoredMark {
   readonly version?: Version;
 }
 
-function isWhole({ prefix }: StoredMark): boolean {
+function isWhole({ prefix }: StoredFlush): boolean {
   return clientKey(prefix) === "";
 }
 
-type Mark = Required<StoredMark>;
+type Flush = Required<StoredFlush>;
 
 /**
- * The current flush marks. Only this class decides which keys they hide; readers ask through
+ * The current flushes. Only this class decides which keys they hide; readers ask through
  * `Replica`.
  */
-export class FlushMarks {
-  /** The version of the entry that stores the marks. None of the marks is newer. */
+export class Flushes {
+  /** The version of the flush entry. None of its flushes is newer. */
   readonly version: Version;
-  readonly #marks: readonly Mark[];
+  readonly #all: readonly Flush[];
 
-  private constructor(stored: readonly StoredMark[], own: Version) {
+  private constructor(stored: readonly StoredFlush[], own: Version) {
     this.version = own;
-    this.#marks = stored.map(({ prefix, version = own }) => ({ prefix, version }));
+    this.#all = stored.map(({ prefix, version = own }) => ({ prefix, version }));
   }
 
   /** Reads the entry of FLUSH_KEY. Returns undefined if no flush is in progress. */
-  static of(entry: Entry | undefined): FlushMarks | undefined {
+  static of(entry: Entry | undefined): Flushes | undefined {
     if (entry?.value === undefined) return undefined;
-    return new FlushMarks(JSON.parse(entry.value), versionOf(entry));
+    return new Flushes(JSON.parse(entry.value), versionOf(entry));
   }
 
   /**
-   * Returns the value of FLUSH_KEY with marks for these stored prefixes added to the earlier marks.
+   * Returns the value of FLUSH_KEY that adds a flush of these stored prefixes to the earlier ones.
    */
-  static format(prefixes: readonly string[], earlier: FlushMarks | undefined): string {
-    const kept = (earlier ? earlier.#marks : []).filter(({ prefix }) => !prefixes.includes(prefix));
+  static format(prefixes: readonly string[], earlier: Flushes | undefined): string {
+    const kept = (earlier ? earlier.#all : []).filter(({ prefix }) => !prefixes.includes(prefix));
     return JSON.stringify([...kept, ...prefixes.map((prefix) => ({ prefix }))]);
   }
 
   get prefixes(): string[] {
-    return this.#marks.map(({ prefix }) => prefix);
+    return this.#all.map(({ prefix }) => prefix);
   }
 
   /** By database, the version of the last flush that covered the whole database. */
   get databases(): Map<number, Version> {
-    const whole = this.#marks.filter(isWhole);
+    const whole = this.#all.filter(isWhole);
     return new Map(whole.map(({ prefix, version }) => [databaseOf(prefix), version]));
   }
 
   /** Whether any flush has covered only a part of a database. */
   get hasParts(): boolean {
-    return !this.#marks.every(isWhole);
+    return !this.#all.every(isWhole);
   }
 
   /**
-   * Returns the value of FLUSH_KEY with only the marks of whole databases, or undefined if there
+   * Returns the value of FLUSH_KEY with only the flushes of whole databases, or undefined if there
    * are none.
    */
   withoutParts(): string | undefined {
-    const whole = this.#marks.filter(isWhole);
+    const whole = this.#all.filter(isWhole);
     return whole.length === 0 ? undefined : JSON.stringify(whole);
   }
 
   /** Whether the last flush of this database has covered only a prefix. */
   coversPartOf(database: number): boolean {
-    const last = this.#marks.findLast(({ prefix }) => databaseOf(prefix) === database);
+    const last = this.#all.findLast(({ prefix }) => databaseOf(prefix) === database);
     return last !== undefined && !isWhole(last);
   }
 
@@ -90,24 +90,25 @@ export class FlushMarks {
   }
 
   /**
-   * Returns a mark that hides this record, if there is one, without decoding the record's value.
+   * Returns a flush that hides this record, if any, without decoding the record's
+   * value.
    */
-  hidingRecord(records: Records, number: number, key?: string): Mark | undefined {
+  hidingRecord(records: Records, number: number, key?: string): Flush | undefined {
     const written = records.clientVersion(number);
     if (compareVersions(written, this.version) > 0 || records.isTombstone(number)) return undefined;
     return this.#hiding(key ?? records.key(number), written);
   }
 
-  #hiding(key: string, written: Version): Mark | undefined {
-    return this.#marks.find((mark) => isUpTo(written, mark) && covers(mark.prefix, key));
+  #hiding(key: string, written: Version): Flush | undefined {
+    return this.#all.find((flush) => isUpTo(written, flush) && covers(flush.prefix, key));
   }
 }
 
 /**
- * Whether a value with this client version was written no later than the flush. If so, the mark
- * hides the value, provided that the key has the mark's prefix.
+ * Whether a value with this client version was written no later than the flush. If so, the flush
+ * hides the value, provided that the key has its prefix.
  */
-export function isUpTo(written: Version, { version }: Mark): boolean {
+export function isUpTo(written: Version, { version }: Flush): boolean {
   return compareVersions(written, version) <= 0;
 }
 
