@@ -136,7 +136,7 @@ describe.skipIf(!HAS_ETCD)("the store in etcd", () => {
     await expect(lead(store)).rejects.toThrow("/kvnode/damaged/ in etcd are damaged");
     await etcd.put("/kvnode/damaged/head", "hello");
     expect(await failureOf(store)).toContain("written by another program");
-    await etcd.put("/kvnode/damaged/head", '{"format":3}');
+    await etcd.put("/kvnode/damaged/head", '{"format":4}');
     expect(await failureOf(store)).toContain("upgrade this controller");
   });
 
