@@ -115,7 +115,6 @@ async function* decompressed(
         else controller.enqueue(value);
       },
     });
-    // Unlike node:zlib, this reports a truncated zstd frame.
     yield* compressed.pipeThrough(new DecompressionStream(format));
   } catch (error) {
     if (error instanceof CommandError) throw error;

@@ -16,7 +16,8 @@ export const FLUSH_OPTIONS = {
   /**
    * Allows a flush entry, which hides the keys until a background sweep has deleted them. Two
    * limits follow, up to which the keys are deleted at once, without a flush entry. The first
-   * applies if the reply would wait for the sweep, and the second if it would not.
+   * applies if the reply would wait for the sweep, and the second if it would not. The text is
+   * part of the protocol between nodes.
    */
   mayHide: "MAYMARK",
   /** Flushes nothing, and only asks whether a sweep is still deleting flushed keys. */
