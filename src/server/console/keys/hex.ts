@@ -5,11 +5,6 @@ export type Bytes = Uint8Array<ArrayBuffer>;
 const ASCII = new TextDecoder();
 const PAIRS = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, "0"));
 
-export function fromBase64(base64: string): Bytes {
-  const characters = atob(base64);
-  return new Uint8Array(characters.length).map((_, at) => characters.charCodeAt(at));
-}
-
 /** Pairs of digits, 16 to a line. */
 export function toHex(bytes: Bytes): string {
   return lines(bytes, 16, pairsOf);
@@ -19,9 +14,7 @@ export function toHex(bytes: Bytes): string {
 export function fromHex(text: string): Bytes | undefined {
   const groups = text.split(/\s+/);
   if (groups.some((group) => group.length % 2 === 1 || /[^\da-f]/i.test(group))) return undefined;
-  const digits = groups.join("");
-  const byteAt = (at: number) => Number.parseInt(digits.slice(2 * at, 2 * at + 2), 16);
-  return new Uint8Array(digits.length / 2).map((_, at) => byteAt(at));
+  return Uint8Array.fromHex(groups.join(""));
 }
 
 /** Offsets, digits and printable characters, like `hexdump -C`. */

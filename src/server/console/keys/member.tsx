@@ -2,7 +2,7 @@
 
 import { useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 import { Button } from "../parts/controls.tsx";
-import { fromBase64, toHex } from "./hex.ts";
+import { toHex } from "./hex.ts";
 import type { BytesJson, Member } from "./use-page.ts";
 import { ValueView } from "./value-view.tsx";
 import { type Plain, shorten } from "./values.ts";
@@ -59,7 +59,7 @@ export function MemberDialog({ member, columns, onClose }: DialogProps) {
 }
 
 function plainOf(json: BytesJson | number): Plain {
-  if (typeof json === "object") return { type: "bytes", bytes: fromBase64(json.base64) };
+  if (typeof json === "object") return { type: "bytes", bytes: Uint8Array.fromBase64(json.base64) };
   return { type: "string", text: String(json) };
 }
 
@@ -85,7 +85,7 @@ export function cellOf(json: Member[string]) {
 function textOf(json: BytesJson) {
   if (!json) return <i class="quiet">empty</i>;
   if (typeof json === "string") return shorten(json, CHARACTERS_MAX);
-  const bytes = fromBase64(json.base64.slice(0, 2 * BYTES_MAX));
+  const bytes = Uint8Array.fromBase64(json.base64.slice(0, 2 * BYTES_MAX));
   const digits = toHex(bytes.subarray(0, BYTES_MAX)).replaceAll("\n", " ");
   return (
     <>

@@ -8,7 +8,7 @@ import {
   describeCollection,
 } from "#base/keyspace/collection-types.ts";
 import { count } from "#base/text/words.ts";
-import { type Bytes, fromBase64, toHex } from "./hex.ts";
+import { type Bytes, toHex } from "./hex.ts";
 
 /** A value that the console can edit. */
 export type Plain =
@@ -40,7 +40,8 @@ export function valueIn(members: ReadonlyMap<string, string>): Value | undefined
     return { type: "collection", kind: JSON.parse(kind), size: Number(members.get("size")) };
   }
   const base64 = members.get("base64");
-  if (base64 !== undefined) return { type: "bytes", bytes: fromBase64(JSON.parse(base64)) };
+  if (base64 !== undefined)
+    return { type: "bytes", bytes: Uint8Array.fromBase64(JSON.parse(base64)) };
   const json = members.get("value");
   return json === undefined ? undefined : fromJson(json);
 }
