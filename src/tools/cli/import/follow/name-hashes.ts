@@ -1,3 +1,5 @@
+import { countWhile } from "#base/structures/arrays.ts";
+
 /**
  * A set of names in 8 bytes for each. A Bloom filter would be smaller, but each of its false
  * positives would hide a missing key.
@@ -26,12 +28,7 @@ export class NameHashes {
 
   has(name: string): boolean {
     const hash = Bun.hash.wyhash(name);
-    let [low, high] = [0, this.#sorted.length];
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if ((this.#sorted[middle] as bigint) < hash) low = middle + 1;
-      else high = middle;
-    }
-    return this.#sorted[low] === hash;
+    const sorted = this.#sorted;
+    return sorted[countWhile(sorted.length, (at) => (sorted[at] as bigint) < hash)] === hash;
   }
 }
