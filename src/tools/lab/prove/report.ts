@@ -15,7 +15,7 @@ import {
 import styles from "./report.css" with { type: "text" };
 import type { Trial } from "./trial.ts";
 
-export function trialReportOf(trial: Trial, at = new Date()): string {
+export function trialReportOf(trial: Trial): string {
   const { kept, text } = judgementOf(trial);
   const tone = kept === undefined ? "open" : kept ? "kept" : "broken";
   const { verdict, nodes, problems } = trial;
@@ -27,7 +27,7 @@ ${problems.map((problem) => `<p class="problem">${Bun.escapeHTML(problem)}</p>`)
 ${violation}
 <section><h2>Timeline</h2>${timelineView(trial)}</section>
 <section><h2>Results</h2>${figuresView(trial)}</section>`;
-  return pageOf({ title: "kvnode prove", about, body, styles: "" }, at);
+  return pageOf({ title: "kvnode prove", about, body, styles: "" });
 }
 
 /** The frame of a report. The body is HTML, and the styles add to the common ones. */

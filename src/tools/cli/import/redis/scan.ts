@@ -53,12 +53,12 @@ export async function* scanKeys(redis: RedisConnection): AsyncGenerator<ScannedK
   for await (const keys of scanNames(redis)) yield* readKeys(redis, keys);
 }
 
-/** Like `scanKeys`, for only the names, in pages of about `count`. A page may be empty. */
-export async function* scanNames(redis: RedisConnection, count = SCAN_COUNT) {
+/** Like `scanKeys`, for only the names, in pages of about SCAN_COUNT. A page may be empty. */
+export async function* scanNames(redis: RedisConnection) {
   const isNew = duplicateFilter();
   let cursor = "0";
   do {
-    const reply = await redis.call("scan", cursor, "COUNT", `${count}`);
+    const reply = await redis.call("scan", cursor, "COUNT", `${SCAN_COUNT}`);
     const [next, page] = reply as [Buffer, Buffer[]];
     cursor = next.toString();
     yield page.filter(isNew);
