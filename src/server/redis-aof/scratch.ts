@@ -55,7 +55,6 @@ export class Scratch {
     timeOfDayMs: () => 0,
     isCommitted: () => true,
     downtime: { checkExpiry() {} },
-    // No peer sees these entries.
   };
   readonly #nowMs: number;
   /** The IDs of collections that may no longer belong to a key, and whose members must then go. */

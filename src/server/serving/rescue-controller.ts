@@ -43,7 +43,7 @@ export class ControllerRecords implements RescueFormat {
     const store = openControllerStore({ directory, nodeId: this.#settings.nodeId });
     stack.defer(() => rmSync(directory, { recursive: true }));
     try {
-      store.commit(records.map((record) => ({ ...record, ...(since !== undefined && { since }) })));
+      store.commit(records.map((record) => ({ ...record, since })));
     } finally {
       store.close();
     }

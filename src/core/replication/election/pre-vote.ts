@@ -90,7 +90,7 @@ export class PreVote {
   knowsForcedAfter(epoch: number): boolean {
     const states = [...this.#answers.values()].map(({ voteState }) => voteState);
     return states.some(
-      ({ syncedEpoch, forcedEpoch = 0 }) => Math.min(syncedEpoch, forcedEpoch) > epoch,
+      ({ syncedEpoch, forcedEpoch }) => Math.min(syncedEpoch, forcedEpoch) > epoch,
     );
   }
 
