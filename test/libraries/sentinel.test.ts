@@ -6,8 +6,8 @@ import { beforeAll, expect, test } from "bun:test";
 import { join } from "node:path";
 import { Redis } from "ioredis";
 import { createSentinel } from "redis";
-import { dial, portOf, redisNodes } from "../redis/nodes.ts";
-import { bulk, encode, OK } from "../redis/wire.ts";
+import { dial, loggedIn, portOf, redisNodes } from "../redis/nodes.ts";
+import { bulk, encode } from "../redis/wire.ts";
 import type { Holder } from "../support/processes/credentials.ts";
 import { type GroupNode, startKvnode } from "../support/processes/kvnode-process.ts";
 import { has, succeeds } from "../support/runner/needs.ts";
@@ -27,11 +27,8 @@ let group: [GroupNode, GroupNode, GroupNode];
 /** A node that was never added to the group. Every library has it as its first sentinel. */
 let stranger: GroupNode;
 
-async function logIn(node: GroupNode, holder: Holder = "app") {
-  const wire = dial(node, tls);
-  expect(await wire.ask(`AUTH ${tokens[holder]}`)).toBe(OK);
-  return wire;
-}
+const logIn = (node: GroupNode, holder: Holder = "app") =>
+  loggedIn(dial(node, tls), tokens[holder]);
 
 async function untilNamesNobody(node: GroupNode) {
   const wire = await waitUntil(() => logIn(node), { what: "the node to start" });

@@ -8,7 +8,7 @@ import type { GroupNode } from "../support/processes/kvnode-process.ts";
 import { has } from "../support/runner/needs.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
 import { ADMINISTRATION, MODE_CHANGES, READS, SHARED_WRITES, WRITES } from "./access-examples.ts";
-import { dial, redisNodes, runAt } from "./nodes.ts";
+import { dial, loggedIn, redisNodes, runAt } from "./nodes.ts";
 import { bulk, encode, OK, times, type Wire } from "./wire.ts";
 
 const { nodes, directory } = redisNodes();
@@ -23,11 +23,7 @@ beforeAll(async () => {
   node = (await nodes.pair(credentials.env)).follower;
 });
 
-async function dialAs(holder: Holder) {
-  const wire = dial(node, { ca });
-  expect(await wire.ask(`AUTH anybody ${tokens[holder]}`)).toBe(OK);
-  return wire;
-}
+const dialAs = (holder: Holder) => loggedIn(dial(node, { ca }), `anybody ${tokens[holder]}`);
 
 /** Pipelines the lines, and compares the start of each reply with the text beside it. */
 async function expectReplies(wire: Wire, steps: readonly [line: string, start: string][]) {

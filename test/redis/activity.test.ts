@@ -13,7 +13,7 @@ import { type GroupNode, runKvnode, startKvnode } from "../support/processes/kvn
 import { hasLinux } from "../support/runner/needs.ts";
 import { FULL_SUITE } from "../support/runner/tier.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
-import { dial, redisNodes } from "./nodes.ts";
+import { dial, loggedIn, redisNodes } from "./nodes.ts";
 import { bulk, OK } from "./wire.ts";
 
 const { nodes, directory } = redisNodes();
@@ -33,11 +33,7 @@ beforeEach(async () => {
   for (const node of [leader, follower]) await nodes.ask(node, "DELETE /slowlog", { as });
 });
 
-async function dialAdmin(node: GroupNode) {
-  const wire = dial(node);
-  expect(await wire.ask(`AUTH ${tokens.admin}`)).toBe(OK);
-  return wire;
-}
+const dialAdmin = (node: GroupNode) => loggedIn(dial(node), tokens.admin);
 
 /** Oldest first. */
 async function slowAt(node: GroupNode): Promise<SlowRequest[]> {

@@ -3,7 +3,7 @@ import { beforeAll, describe, expect, test } from "bun:test";
 import { resolve } from "node:path";
 import type { Holder } from "../support/processes/credentials.ts";
 import type { GroupNode } from "../support/processes/kvnode-process.ts";
-import { dial, redisNodes } from "./nodes.ts";
+import { dial, loggedIn, redisNodes } from "./nodes.ts";
 import { bulk, OK, times } from "./wire.ts";
 
 const { nodes, directory } = redisNodes();
@@ -23,11 +23,8 @@ beforeAll(async () => {
   await wire.ask("MSET other/price secret app/price 7");
 });
 
-async function dialAs(holder: Holder, node: GroupNode) {
-  const wire = dial(node);
-  expect(await wire.ask(`AUTH ${nodes.credentials.tokens[holder]}`)).toBe(OK);
-  return wire;
-}
+const dialAs = (holder: Holder, node: GroupNode) =>
+  loggedIn(dial(node), nodes.credentials.tokens[holder]);
 
 describe.each(["leader", "follower"] as const)("at a %s", (place) => {
   test("a command can't use a key that it has not declared, and then applies nothing", async () => {

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import type { Holder } from "../support/processes/credentials.ts";
 import { type GroupNode, runKvnode } from "../support/processes/kvnode-process.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
-import { dial, redisNodes } from "./nodes.ts";
+import { dial, loggedIn, redisNodes } from "./nodes.ts";
 import { bulk, OK, times } from "./wire.ts";
 
 const { nodes, directory } = redisNodes();
@@ -12,11 +12,7 @@ const { access, tokens } = nodes.credentials;
 let leader: GroupNode;
 let follower: GroupNode;
 
-async function dialAs(holder: Holder, node = follower) {
-  const wire = dial(node);
-  expect(await wire.ask(`AUTH ${tokens[holder]}`)).toBe(OK);
-  return wire;
-}
+const dialAs = (holder: Holder, node = follower) => loggedIn(dial(node), tokens[holder]);
 
 beforeAll(async () => {
   // The follower gets each write well after it was acknowledged.

@@ -8,7 +8,7 @@ import type { Holder } from "../support/processes/credentials.ts";
 import type { GroupNode } from "../support/processes/kvnode-process.ts";
 import { hasReference, REFERENCES } from "../support/processes/references.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
-import { dial, redisNodes } from "./nodes.ts";
+import { dial, loggedIn, redisNodes } from "./nodes.ts";
 import { type Line, OK, Wire } from "./wire.ts";
 
 const { nodes, directory } = redisNodes();
@@ -53,11 +53,7 @@ async function errorsOf(wire: Wire, line: string): Promise<(string | undefined)[
 describe.if(hasReference())("at a follower, with tokens", () => {
   let follower: GroupNode;
 
-  async function dialAs(holder: Holder): Promise<Wire> {
-    const wire = dial(follower);
-    expect(await wire.ask(`AUTH ${credentials.tokens[holder]}`)).toBe(OK);
-    return wire;
-  }
+  const dialAs = (holder: Holder) => loggedIn(dial(follower), credentials.tokens[holder]);
 
   async function askRedis(holder: Holder, line: Line): Promise<string> {
     using wire = new Wire(await nodes.reference());

@@ -1,5 +1,5 @@
 /** Starts real nodes with Redis ports, and runs Redis programs against them. */
-import { afterAll, afterEach, beforeAll, beforeEach } from "bun:test";
+import { afterAll, afterEach, beforeAll, beforeEach, expect } from "bun:test";
 import type { ConnectionOptions } from "node:tls";
 import { Credentials } from "../support/processes/credentials.ts";
 import { freePort } from "../support/processes/free-port.ts";
@@ -9,7 +9,7 @@ import { startRedisServer } from "../support/processes/redis-server.ts";
 import { hasReference, REFERENCES, type Reference } from "../support/processes/references.ts";
 import { has } from "../support/runner/needs.ts";
 import { FAST_ROOT, temporaryDirectories } from "../support/runner/temporary-directory.ts";
-import { Wire } from "./wire.ts";
+import { OK, Wire } from "./wire.ts";
 
 class RedisNodes extends Nodes {
   readonly #references = new Map<Reference, Promise<number>>();
@@ -104,6 +104,12 @@ export function portOf({ env }: GroupNode): number {
 
 export function dial(node: GroupNode, tls?: ConnectionOptions): Wire {
   return new Wire(portOf(node), tls);
+}
+
+/** Returns the connection once AUTH has accepted the token, or the user and password. */
+export async function loggedIn(wire: Wire, credentials: string): Promise<Wire> {
+  expect(await wire.ask(`AUTH ${credentials}`)).toBe(OK);
+  return wire;
 }
 
 /** Whether the Redis whose replies kvnode copies is installed. */

@@ -103,3 +103,9 @@ export class Wire implements Disposable {
     }
   }
 }
+
+/** Sends the commands one by one on a new connection, and closes it. */
+export async function ask(to: number | string, ...lines: Line[]): Promise<string[]> {
+  using wire = new Wire(to);
+  return await wire.oneByOne(lines);
+}

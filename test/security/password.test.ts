@@ -1,7 +1,6 @@
 /** REQUIREPASS on real nodes: Redis clients, HTTP clients, other nodes and the commands. */
 import { expect, test } from "bun:test";
-import { ask } from "../redis/drop-in/servers.ts";
-import { OK } from "../redis/wire.ts";
+import { ask, OK } from "../redis/wire.ts";
 import { Credentials } from "../support/processes/credentials.ts";
 import { freePort, freePorts } from "../support/processes/free-port.ts";
 import { runKvnode, startKvnode } from "../support/processes/kvnode-process.ts";

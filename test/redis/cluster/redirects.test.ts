@@ -19,7 +19,7 @@ import { STREAM_GROUPS } from "../collections/stream-groups.ts";
 import { STREAMS } from "../collections/streams.ts";
 import { linesOf, randomLines, transcript } from "../corpus.ts";
 import { portOf, redisNodes } from "../nodes.ts";
-import { type Line, Wire } from "../wire.ts";
+import { ask, Wire } from "../wire.ts";
 import { AS_CLUSTER, type Ports, startRedisShard, untilListed } from "./shards.ts";
 
 const { nodes, directory } = redisNodes();
@@ -36,11 +36,6 @@ interface Shard {
   promote(port: number): Promise<unknown>;
 }
 let shards: [group: Shard, redis: Shard];
-
-async function ask(port: number, ...lines: Line[]): Promise<string[]> {
-  using wire = new Wire(port);
-  return await wire.oneByOne(lines);
-}
 
 /** Plays the scenario on both shards, and returns what the group and Redis agree on. */
 async function expectSame(scenario: (ports: Ports, shard: Shard) => Promise<string[]>) {

@@ -2,19 +2,14 @@
 import { describe, expect, test } from "bun:test";
 import { refusalOf } from "../../support/processes/beside-files.ts";
 import { freePort, freePorts, HOST } from "../../support/processes/free-port.ts";
-import { type GroupNode, runKvnode } from "../../support/processes/kvnode-process.ts";
+import { runKvnode } from "../../support/processes/kvnode-process.ts";
 import { startLocalCluster } from "../../support/processes/local-cluster.ts";
-import { dial, redisNodes } from "../nodes.ts";
-import { bulk, OK } from "../wire.ts";
+import { portOf, redisNodes } from "../nodes.ts";
+import { ask, bulk, OK } from "../wire.ts";
 import { AS_CLUSTER, untilListed } from "./shards.ts";
 
 const { nodes, directory } = redisNodes();
 nodes.endWith("each test");
-
-async function ask(node: GroupNode, ...lines: string[]): Promise<string[]> {
-  using wire = dial(node);
-  return await wire.oneByOne(lines);
-}
 
 describe("the start is refused", () => {
   test("for a misspelled value, with the three choices", async () => {
@@ -61,14 +56,14 @@ test("with `none`, a leader is no sentinel, and names no replica", async () => {
     "SET a 1",
     "WAIT 1 0",
   ];
-  expect(await ask(leader, ...lines)).toEqual([
+  expect(await ask(portOf(leader), ...lines)).toEqual([
     expect.stringMatching(/^-ERR unknown command 'SENTINEL'/),
     "*1\r\n$-1\r\n",
     "-ERR This instance has cluster support disabled\r\n",
     OK,
     ":1\r\n",
   ]);
-  const [info] = await ask(leader, "INFO");
+  const [info] = await ask(portOf(leader), "INFO");
   expect(info).toMatch(/redis_mode:standalone.*connected_slaves:1\r\nmaster_repl_offset/s);
 });
 
@@ -76,9 +71,9 @@ test("members with different values lose nothing, and status names them", async 
   const values = ["sentinel", "cluster", "none"];
   const group = await nodes.group((at) => ({ ...AS_CLUSTER, REDIS_DISCOVERY: `${values[at]}` }));
   // The leader is in another mode, so the member in cluster mode redirects nobody to it.
-  for (const node of group) await ask(node, "INCR count");
-  expect(`${await ask(group[1], "ROLE")}`).toContain(bulk("master"));
-  for (const node of group) expect(await ask(node, "GET count")).toEqual([bulk("3")]);
+  for (const node of group) await ask(portOf(node), "INCR count");
+  expect(`${await ask(portOf(group[1]), "ROLE")}`).toContain(bulk("master"));
+  for (const node of group) expect(await ask(portOf(node), "GET count")).toEqual([bulk("3")]);
   const { stderr } = await runKvnode(["status", "--node", group[1].url]);
   expect(stderr).toContain("REDIS_DISCOVERY: sentinel at node1; cluster at node2; none at node3");
   expect(stderr).not.toContain("no Redis port");

@@ -2,8 +2,8 @@
 import { beforeAll, describe, expect, test } from "bun:test";
 import type { GroupNode } from "../../support/processes/kvnode-process.ts";
 import { byTier, LONG_SUITE } from "../../support/runner/tier.ts";
-import { dial, redisNodes } from "../nodes.ts";
-import { bulk, encode, OK, times, type Wire } from "../wire.ts";
+import { dial, loggedIn, redisNodes } from "../nodes.ts";
+import { bulk, encode, times } from "../wire.ts";
 
 const { nodes, directory } = redisNodes();
 nodes.endWith("each test");
@@ -18,11 +18,8 @@ describe("at a follower", () => {
     pair = await nodes.pair({ ...nodes.credentials.access, MAX_MEMORY: "2GiB" });
   });
 
-  async function dialAs(holder: "write" | "app"): Promise<Wire> {
-    const wire = dial(pair.follower);
-    expect(await wire.ask(`AUTH ${nodes.credentials.tokens[holder]}`)).toBe(OK);
-    return wire;
-  }
+  const dialAs = (holder: "write" | "app") =>
+    loggedIn(dial(pair.follower), nodes.credentials.tokens[holder]);
 
   test("BY, GET and STORE stay within the token's prefix", async () => {
     using wire = await dialAs("app");

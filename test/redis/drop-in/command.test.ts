@@ -20,8 +20,8 @@ import { KVNODE_IN_SHELL, runShell } from "../../support/processes/shell.ts";
 import { has, hasLinux, succeeds } from "../../support/runner/needs.ts";
 import { waitUntil } from "../../support/runner/wait-until.ts";
 import { redisNodes } from "../nodes.ts";
-import { bulk, OK, Wire } from "../wire.ts";
-import { ask, commandLineOf, PASSWORD, PONG, useServers } from "./servers.ts";
+import { ask, bulk, OK, Wire } from "../wire.ts";
+import { commandLineOf, PASSWORD, PONG, useServers } from "./servers.ts";
 
 const { nodes, directory } = redisNodes();
 const { start } = useServers(directory);

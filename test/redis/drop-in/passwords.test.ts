@@ -7,8 +7,8 @@ import { startKvnode } from "../../support/processes/kvnode-process.ts";
 import { KVNODE_IN_SHELL } from "../../support/processes/shell.ts";
 import { has, hasLinux } from "../../support/runner/needs.ts";
 import { temporaryDirectories } from "../../support/runner/temporary-directory.ts";
-import { OK } from "../wire.ts";
-import { ask, commandLineOf, PASSWORD, useServers } from "./servers.ts";
+import { ask, OK } from "../wire.ts";
+import { commandLineOf, PASSWORD, useServers } from "./servers.ts";
 
 const directory = temporaryDirectories();
 const { start, started } = useServers(directory);

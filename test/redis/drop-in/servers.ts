@@ -8,7 +8,6 @@ import {
   startKvnode,
 } from "../../support/processes/kvnode-process.ts";
 import { KVNODE_IN_SHELL } from "../../support/processes/shell.ts";
-import { Wire } from "../wire.ts";
 
 export const PASSWORD = "plum";
 export const PONG = "+PONG\r\n";
@@ -45,11 +44,6 @@ export function useServers(directory: () => string) {
   }
 
   return { start, started };
-}
-
-export async function ask(to: number | string, ...lines: string[]): Promise<string[]> {
-  using wire = new Wire(to);
-  return await wire.oneByOne(lines);
 }
 
 export const commandLineOf = (pid: number) =>

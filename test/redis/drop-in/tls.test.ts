@@ -7,8 +7,8 @@ import { Credentials } from "../../support/processes/credentials.ts";
 import { freePort } from "../../support/processes/free-port.ts";
 import { hasLinux } from "../../support/runner/needs.ts";
 import { redisNodes } from "../nodes.ts";
-import { Wire } from "../wire.ts";
-import { ask, PONG, useServers } from "./servers.ts";
+import { ask, Wire } from "../wire.ts";
+import { PONG, useServers } from "./servers.ts";
 
 const { nodes, directory } = redisNodes();
 const { start } = useServers(directory);

@@ -13,6 +13,7 @@ import { hasReference, REFERENCES } from "../../support/processes/references.ts"
 import { FAST_ROOT, temporaryDirectories } from "../../support/runner/temporary-directory.ts";
 import { byTier } from "../../support/runner/tier.ts";
 import * as examples from "../access-examples.ts";
+import { loggedIn } from "../nodes.ts";
 import { type Line, OK, Wire } from "../wire.ts";
 
 const isInRedis = (name: string, since: string) => since < "7.5" && !/^sentinel/i.test(name);
@@ -77,11 +78,7 @@ const httpPort = freePort();
 let kvnode: Server;
 let redis: Server;
 
-async function dialAs(user: string, { port } = kvnode): Promise<Wire> {
-  const wire = new Wire(port);
-  expect(await wire.ask(`AUTH ${user} ${user}`)).toBe(OK);
-  return wire;
-}
+const dialAs = (user: string, { port } = kvnode) => loggedIn(new Wire(port), `${user} ${user}`);
 
 async function askAs(user: string, lines: readonly Line[], server = kvnode): Promise<string[]> {
   using wire = await dialAs(user, server);
