@@ -1,6 +1,7 @@
 /** The native HTTP API, tested against a group of real nodes. */
 import { afterAll, describe, expect, test } from "bun:test";
 import { expectAnswer } from "../support/checks/expect-outcome.ts";
+import { metricIn } from "../support/checks/figures.ts";
 import { call } from "../support/http/call.ts";
 import { untilStatus } from "../support/http/until-answer.ts";
 import { untilReplicated } from "../support/http/until-replicated.ts";
@@ -299,8 +300,7 @@ describe("metrics", () => {
   test("count writes by outcome, requests by route, and show each follower", async () => {
     const read = async (name: string) => {
       const { text } = await call("GET", `${leader.url}/metrics`);
-      const line = text.split("\n").find((each) => each.startsWith(`${name} `));
-      return Number(line?.slice(name.length + 1));
+      return metricIn(text, name);
     };
     const acknowledged = 'kvnode_writes_total{outcome="acknowledged"}';
     const before = await read(acknowledged);

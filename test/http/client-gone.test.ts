@@ -5,6 +5,7 @@ import { SharedSteps } from "#base/scheduling/shared-steps.ts";
 import { TimeSlice } from "#base/scheduling/time-slice.ts";
 import { Replica } from "#core/entries/replica.ts";
 import { PROGRESS_EVERY_MS } from "#server/http/kv/progress.ts";
+import { metricIn } from "../support/checks/figures.ts";
 import { call } from "../support/http/call.ts";
 import { untilReplicated } from "../support/http/until-replicated.ts";
 import { type HttpGroup, startHttpGroup } from "../support/in-process/http-group.ts";
@@ -60,7 +61,7 @@ const untilProgressIsDue = () => Bun.sleep(PROGRESS_EVERY_MS + 10);
 async function underWay(): Promise<number> {
   const counts = group.nodes.map(async ({ url }) => {
     const metrics = await (await fetch(`${url}/metrics`)).text();
-    return Number(/^kvnode_http_requests_under_way (\d+)/m.exec(metrics)?.[1]) - 1;
+    return metricIn(metrics, "kvnode_http_requests_under_way") - 1;
   });
   return (await Promise.all(counts)).reduce((sum, count) => sum + count);
 }

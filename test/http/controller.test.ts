@@ -3,6 +3,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, test } from "bun:test
 import { openControllerStore } from "#core/storage/sqlite-controller.ts";
 import { MemoryControllerStore } from "#playground/simulation/memory-controller-store.ts";
 import { expectAnswer } from "../support/checks/expect-outcome.ts";
+import { metricIn } from "../support/checks/figures.ts";
 import { FailingStore } from "../support/faults/failing-store.ts";
 import { call } from "../support/http/call.ts";
 import { untilBody, untilReady } from "../support/http/until-answer.ts";
@@ -184,9 +185,7 @@ describe("a cluster of four workers", () => {
     ]) {
       expect(text).toContain(line);
     }
-    expect(
-      Number(/kvnode_heartbeats_total\{outcome="taken"\} (\d+)/.exec(text)?.[1]),
-    ).toBeGreaterThan(4);
+    expect(metricIn(text, 'kvnode_heartbeats_total{outcome="taken"}')).toBeGreaterThan(4);
   });
 
   test("rejects unknown parameters and methods", async () => {

@@ -1,6 +1,7 @@
 /** The native HTTP API on the workers of a partitioned cluster. */
 import { afterAll, describe, expect, test } from "bun:test";
 import { expectAnswer } from "../support/checks/expect-outcome.ts";
+import { metricIn } from "../support/checks/figures.ts";
 import { call } from "../support/http/call.ts";
 import { expectDescribed } from "../support/http/described-routes.ts";
 import { untilStatus } from "../support/http/until-answer.ts";
@@ -124,9 +125,7 @@ describe("a forwarded request", () => {
       const texts = await Promise.all(
         cluster.workers.map(async ({ url }) => (await call("GET", `${url}/metrics`)).text),
       );
-      return texts.map((text) =>
-        Number(/kvnode_writes_total\{outcome="acknowledged"\} (\d+)/.exec(text)?.[1]),
-      );
+      return texts.map((text) => metricIn(text, 'kvnode_writes_total{outcome="acknowledged"}'));
     };
     const before = await counts();
     await put(others[0]!.url, "counted", 1);
@@ -135,7 +134,7 @@ describe("a forwarded request", () => {
     const asked = cluster.workers.indexOf(others[0]!);
     expect(differences).toEqual(cluster.workers.map((_, index) => (index === asked ? 1 : 0)));
     const { text } = await call("GET", `${others[0]!.url}/metrics`);
-    expect(Number(/kvnode_sent_on_total (\d+)/.exec(text)?.[1])).toBeGreaterThan(0);
+    expect(metricIn(text, "kvnode_sent_on_total")).toBeGreaterThan(0);
     expect(text).toContain(`kvnode_copies ${others[0]!.worker.node.groups.size}\n`);
   });
 });

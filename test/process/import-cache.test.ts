@@ -1,6 +1,7 @@
 /** `kvnode import --from` a Redis that evicts keys at its `maxmemory`. */
 import { describe, expect, test } from "bun:test";
 import type { Redis } from "ioredis";
+import { numberInInfo } from "../support/checks/figures.ts";
 import { runKvnode } from "../support/processes/kvnode-process.ts";
 import { hasReference } from "../support/processes/references.ts";
 import { followServers, repeat } from "./follow/servers.ts";
@@ -14,8 +15,7 @@ const WRITES = {
 
 describe.if(hasReference())("an import from a cache", () => {
   const servers = followServers();
-  const infoField = async (client: Redis, name: string) =>
-    Number(new RegExp(`^${name}:(\\d+)`, "m").exec(await client.info())?.[1]);
+  const infoField = async (client: Redis, name: string) => numberInInfo(await client.info(), name);
 
   async function cacheWith(write: string, roomBytes: number) {
     const cache = await servers.redis("--maxmemory-policy allkeys-lru");

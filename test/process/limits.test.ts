@@ -4,6 +4,7 @@ import { once } from "node:events";
 import { connect } from "node:net";
 import { setImmediate } from "node:timers/promises";
 import { times } from "../redis/wire.ts";
+import { metricIn } from "../support/checks/figures.ts";
 import { openSlowClients } from "../support/faults/slow-clients.ts";
 import { call } from "../support/http/call.ts";
 import { type GroupNode, runKvnode, waitUntilReady } from "../support/processes/kvnode-process.ts";
@@ -26,7 +27,7 @@ const portOf = (node: GroupNode) => Number(new URL(node.url).port);
 
 async function metricOf(node: GroupNode, name: string): Promise<number> {
   const { text } = await call("GET", `${node.url}/metrics`);
-  return Number(new RegExp(`^${name} (\\S+)$`, "m").exec(text)?.[1] ?? Number.NaN);
+  return metricIn(text, name);
 }
 
 /** Writes one megabyte to this key `count` times. The final value starts with `last`. */

@@ -1,5 +1,6 @@
 /** Requests that followers forward over call links, on real processes. */
 import { beforeAll, describe, expect, test } from "bun:test";
+import { metricIn } from "../support/checks/figures.ts";
 import type { GroupNode } from "../support/processes/kvnode-process.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
 import { dial, redisNodes } from "./nodes.ts";
@@ -9,12 +10,7 @@ const { nodes } = redisNodes();
 
 async function metric(node: GroupNode, name: string): Promise<number> {
   const text = await (await nodes.open(node, "GET /metrics", { as: "read" })).text();
-  return Number(
-    text
-      .split("\n")
-      .find((line) => line.startsWith(`${name} `))
-      ?.slice(name.length),
-  );
+  return metricIn(text, name);
 }
 
 test("with TLS, tokens and a peer secret, a follower forwards over a link", async () => {

@@ -1,6 +1,7 @@
 /** Clients that send too much, read too little, or disconnect. */
 import { beforeAll, expect, test } from "bun:test";
 import { join } from "node:path";
+import { numberInInfo } from "../support/checks/figures.ts";
 import { type GroupNode, runKvnode } from "../support/processes/kvnode-process.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
 import { dial, portOf, redisNodes } from "./nodes.ts";
@@ -19,9 +20,7 @@ beforeAll(async () => {
   ({ leader, follower } = await nodes.pair({ WRITE_QUORUM: "0", ...LIMITS }));
 });
 
-async function figure(wire: Wire, name: string): Promise<number> {
-  return Number((await wire.ask("INFO")).match(`${name}:(\\d+)`)?.[1]);
-}
+const figure = async (wire: Wire, name: string) => numberInInfo(await wire.ask("INFO"), name);
 
 test("a pipeline of 1,000 commands is answered in order, even after a half-close", async () => {
   using wire = dial(follower);

@@ -1,5 +1,6 @@
 /** Bursts of expensive requests, large replies, and pipelines that are sent before any is read. */
 import { beforeAll, expect, test } from "bun:test";
+import { numberInInfo } from "../support/checks/figures.ts";
 import type { GroupNode } from "../support/processes/kvnode-process.ts";
 import { byTier } from "../support/runner/tier.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
@@ -18,9 +19,7 @@ beforeAll(async () => {
   await wire.oneByOne(times(PAGES, () => ["RPUSH", "pages", PAGE]));
 });
 
-async function figure(wire: Wire, name: string): Promise<number> {
-  return Number((await wire.ask("INFO")).match(`${name}:(\\d+)`)?.[1]);
-}
+const figure = async (wire: Wire, name: string) => numberInInfo(await wire.ask("INFO"), name);
 
 function dialMany(node: GroupNode, count: number): Wire[] & Disposable {
   const wires = times(count, () => dial(node));

@@ -1,5 +1,6 @@
 /** Client-side caching on real nodes. A script's expected output is also checked against Redis. */
 import { beforeAll, describe, expect, test } from "bun:test";
+import { numberInInfo } from "../support/checks/figures.ts";
 import { freePort } from "../support/processes/free-port.ts";
 import { type GroupNode, runKvnode } from "../support/processes/kvnode-process.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
@@ -36,7 +37,7 @@ async function expectPushes(wire: Wire, keys: string): Promise<void> {
 
 async function fieldOf(node: GroupNode, name: string): Promise<number> {
   using wire = dial(node);
-  return Number(new RegExp(`${name}:(\\d+)`).exec(await wire.ask("INFO"))?.[1]);
+  return numberInInfo(await wire.ask("INFO"), name);
 }
 
 test.if(hasRedis())("the commands have the replies and errors of Redis", async () => {

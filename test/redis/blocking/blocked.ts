@@ -1,4 +1,6 @@
 /** Starts blocking commands on real nodes, and waits until the leader holds them. */
+
+import { numberInInfo } from "../../support/checks/figures.ts";
 import type { GroupNode } from "../../support/processes/kvnode-process.ts";
 import { waitUntil } from "../../support/runner/wait-until.ts";
 import { dial } from "../nodes.ts";
@@ -8,7 +10,7 @@ export const NIL = "*-1\r\n";
 
 export async function blockedAt(node: GroupNode): Promise<number> {
   using wire = dial(node);
-  return Number(/blocked_clients:(\d+)/.exec(await wire.ask("INFO clients"))?.[1]);
+  return numberInInfo(await wire.ask("INFO clients"), "blocked_clients");
 }
 
 /** Resolves when the node has this many blocked clients, and the leader knows of them. */

@@ -4,6 +4,7 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { ALIASES, HARMLESS, HONORED, UNSAFE } from "#server/redis-server/config/directives.ts";
 import { WARNED } from "#server/redis-server/config/ignored.ts";
+import { numberInInfo } from "../../support/checks/figures.ts";
 import { freePort, HOST } from "../../support/processes/free-port.ts";
 import { runKvnode } from "../../support/processes/kvnode-process.ts";
 import { startRedisServer } from "../../support/processes/redis-server.ts";
@@ -23,8 +24,7 @@ async function start(flags = IN_MEMORY, dir = directory(), env = {}) {
   const node = launch(dir, flags, { KVNODE_MAX_MEMORY: "1GiB", ...env });
   await node.ready;
   const wire = new Wire(node.port);
-  const info = async (name: string) =>
-    Number(new RegExp(`\\b${name}:(\\d+)`).exec(await wire.ask("INFO"))?.[1]);
+  const info = async (name: string) => numberInInfo(await wire.ask("INFO"), name);
   return {
     ...node,
     dir,

@@ -3,6 +3,7 @@ import { describe, expect, test } from "bun:test";
 import { randomBytes } from "node:crypto";
 import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { numberInInfo } from "../../support/checks/figures.ts";
 import { readRdbFile, toRdb } from "../../support/data/rdb-files.ts";
 import { runCommands } from "../../support/data/redis-dataset.ts";
 import { commandsFor, SHAPES, type Shape } from "../../support/data/shapes.ts";
@@ -180,7 +181,7 @@ describe.if(hasPrivateVolumes())("on a small volume", () => {
       for (const command of ["SET a 1", "SAVE"]) expect(await node.ask(command)).toBe("OK");
       await waitUntil(() => hasRows(volume));
       for (const command of ["SET b 2", "SAVE"]) expect(await node.ask(command)).toBe("OK");
-      const usedMemory = Number(/used_memory:(\d+)/.exec(`${await node.ask("INFO memory")}`)?.[1]);
+      const usedMemory = numberInInfo(await node.ask("INFO memory"), "used_memory");
       expect(neededMaxmemory).toBeWithin(usedMemory, 1.3 * usedMemory + MIB);
       expect(neededDisk).toBeLessThan(2 * (peakBytes - before) + 8 * MIB);
     },

@@ -12,6 +12,7 @@ import { findAppendOnly } from "#server/redis-aof/find.ts";
 import { SavedMoment } from "#server/redis-files/saved-moment.ts";
 import { disk } from "#server/redis-server/files/disk.ts";
 import { LoadBatch } from "#server/redis-server/files/load-batch.ts";
+import { numberInInfo } from "../../support/checks/figures.ts";
 import { readRdbFile } from "../../support/data/rdb-files.ts";
 import { dumpServer, runCommands } from "../../support/data/redis-dataset.ts";
 import {
@@ -282,7 +283,7 @@ test.each([
   const moments = spyOn(SavedMoment.prototype, "holdReclaimingAbove").mock
     .contexts as SavedMoment[];
   const hasInfo = async (line: string) => `${await node.ask("INFO")}`.includes(line);
-  const usedBytes = async () => Number(/used_memory:(\d+)/.exec(`${await node.ask("INFO")}`)?.[1]);
+  const usedBytes = async () => numberInInfo(await node.ask("INFO"), "used_memory");
   await node.ask("BGSAVE");
   await node.ask(deletion);
   // By the time this key is deleted, the other background work has had its turns too.

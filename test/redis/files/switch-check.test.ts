@@ -2,6 +2,7 @@
 import { describe, expect, spyOn, test } from "bun:test";
 import { cpSync } from "node:fs";
 import { SwitchCheck } from "#tools/cli/import/redis/switch-check.ts";
+import { numberInInfo } from "../../support/checks/figures.ts";
 import { runCommands } from "../../support/data/redis-dataset.ts";
 import { commandsFor } from "../../support/data/shapes.ts";
 import { HOST } from "../../support/processes/free-port.ts";
@@ -62,8 +63,7 @@ async function redisWith(flags: readonly string[], reference: Reference = "Redis
     flags,
   });
   const run = (...commands: (string | number)[][]) => runCommands(server.port, commands);
-  const field = async (name: string) =>
-    Number(new RegExp(`${name}:(\\d+)`).exec(`${await run(["INFO"])}`)?.[1]);
+  const field = async (name: string) => numberInInfo(await run(["INFO"]), name);
   return {
     run,
     field,
@@ -91,7 +91,7 @@ async function redisWith(flags: readonly string[], reference: Reference = "Redis
 /** The memory that the keys in these files take in kvnode. */
 async function sizeInKvnode(directory: string): Promise<number> {
   await using node = await start(directory, IN_MEMORY);
-  return Number(/used_memory:(\d+)/.exec(`${await node.ask("INFO memory")}`)?.[1]);
+  return numberInInfo(await node.ask("INFO memory"), "used_memory");
 }
 
 describe("with a real server", () => {
