@@ -13,6 +13,7 @@ import { type GroupNode, runKvnode, startKvnode } from "../support/processes/kvn
 import { waitUntil } from "../support/runner/wait-until.ts";
 import { serveLocally } from "../support/stand-ins/local-server.ts";
 import { hasRedis, portOf, redisNodes } from "./nodes.ts";
+import { run } from "./transfers.ts";
 
 const { nodes, directory } = redisNodes();
 const clients: Redis[] = [];
@@ -42,12 +43,6 @@ async function expectFilled(client: Redis): Promise<void> {
   expect(await client.function("LIST")).toHaveLength(2);
   expect(await client.callBuffer("FCALL", "raw", 0)).toEqual(Buffer.from([255]));
   expect([await client.fcall("shop", 0), await client.keys("*")]).toEqual(["shop", ["key"]]);
-}
-
-async function run(node: GroupNode, words: string[], stdin = "") {
-  const finished = await runKvnode([...words, "--node", node.url, "--timeout", "1m"], { stdin });
-  expect(finished).toMatchObject({ code: 0 });
-  return finished;
 }
 
 async function backupAt(node: GroupNode, query = "") {

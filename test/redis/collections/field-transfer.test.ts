@@ -10,6 +10,7 @@ import {
 import { hasReference } from "../../support/processes/references.ts";
 import { waitUntil } from "../../support/runner/wait-until.ts";
 import { portOf, redisNodes } from "../nodes.ts";
+import { attempt, run } from "../transfers.ts";
 import { times } from "../wire.ts";
 import { LONG, MANY } from "./all-types.ts";
 
@@ -29,15 +30,6 @@ async function emptied(at: GroupNode | number): Promise<Redis> {
   clients.push(client.on("error", () => {}));
   await client.flushall();
   return client;
-}
-
-const attempt = (node: GroupNode, words: string[], stdin = "") =>
-  runKvnode([...words, "--node", node.url, "--timeout", "1m"], { stdin });
-
-async function run(node: GroupNode, words: string[], stdin = "") {
-  const finished = await attempt(node, words, stdin);
-  expect(finished).toMatchObject({ code: 0 });
-  return finished;
 }
 
 function expire(redis: Redis, key: string, hours: number, fields: (string | Buffer)[]) {

@@ -13,6 +13,7 @@ import { hasReference, REFERENCES } from "../../support/processes/references.ts"
 import { byTier } from "../../support/runner/tier.ts";
 import { waitUntil } from "../../support/runner/wait-until.ts";
 import { portOf, redisNodes } from "../nodes.ts";
+import { run } from "../transfers.ts";
 import { times } from "../wire.ts";
 import { addPending, expectCopy, fill, LONG, MANY, SOME, streamOf } from "./all-types.ts";
 
@@ -35,12 +36,6 @@ async function emptied(node: GroupNode): Promise<Redis> {
   const client = connect(portOf(node));
   await client.flushall();
   return client;
-}
-
-async function run(node: GroupNode, words: string[], stdin = "") {
-  const finished = await runKvnode([...words, "--node", node.url, "--timeout", "1m"], { stdin });
-  expect(finished).toMatchObject({ code: 0 });
-  return finished;
 }
 
 const BALLAST = times(300, String);

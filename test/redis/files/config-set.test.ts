@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { ALIASES, HARMLESS, HONORED, UNSAFE } from "#server/redis-server/config/directives.ts";
 import { WARNED } from "#server/redis-server/config/ignored.ts";
 import { numberInInfo } from "../../support/checks/figures.ts";
+import { memberEnv } from "../../support/processes/beside-files.ts";
 import { freePort, HOST } from "../../support/processes/free-port.ts";
 import { runKvnode } from "../../support/processes/kvnode-process.ts";
 import { startRedisServer } from "../../support/processes/redis-server.ts";
@@ -203,11 +204,6 @@ async function parametersAt(wire: Wire, names = ["*"]): Promise<Record<string, s
     /\$\d+\r\n(.*)\r\n.*\r\n(.*)/g,
   );
   return Object.fromEntries(pairs.map(([, name, value]) => [name, value]));
-}
-
-function memberEnv() {
-  const port = freePort();
-  return { KVNODE_PORT: `${port}`, KVNODE_MEMBERS: `${HOST}:${port}` };
 }
 
 const REFERENCE_NAMES = Object.keys(REFERENCES) as Reference[];

@@ -7,6 +7,7 @@ import { disk } from "#server/redis-server/files/disk.ts";
 import {
   choicesIn,
   foldersIn,
+  keysAtStart,
   runShell,
   sendShutdown,
 } from "../../support/processes/beside-files.ts";
@@ -40,10 +41,7 @@ async function startWithCopies(flags: string[]) {
   for (const command of ["SET b 1", "SAVE", "SET c 1"]) await node.ask(command);
   run("cp -Rp dir/kvnode-data live");
   const untilLogged = (event: string) => waitUntil(() => node.events().includes(event as never));
-  async function keysAtNextStart() {
-    await using next = await start(directory, flags);
-    return ((await next.ask("KEYS *")) as string[]).sort().join("");
-  }
+  const keysAtNextStart = () => keysAtStart(directory, flags);
   async function save(command: string) {
     await node.ask(command);
     await waitUntil(async () => !/_in_progress:1/.test(`${await node.ask("INFO persistence")}`));

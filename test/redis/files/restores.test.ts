@@ -7,12 +7,12 @@ import {
   choicesIn,
   foldersIn,
   launch,
+  memberEnv,
   refusalOf,
   runShell,
   start,
   visit,
 } from "../../support/processes/beside-files.ts";
-import { freePort, HOST } from "../../support/processes/free-port.ts";
 import { runKvnode } from "../../support/processes/kvnode-process.ts";
 import { hasReference, REFERENCES } from "../../support/processes/references.ts";
 import { has } from "../../support/runner/needs.ts";
@@ -38,11 +38,6 @@ async function expectMarker(directory: string, program = REDIS.program): Promise
   await using redis = launch(directory, APPEND_ONLY, { program });
   const stdout = expect.stringMatching(/kvnode has later writes.* truncate -s \d+ on this file/);
   expect(await redis.finished).toMatchObject({ code: 1, stdout });
-}
-
-function memberSettings() {
-  const port = freePort();
-  return { KVNODE_PORT: `${port}`, KVNODE_MEMBERS: `${HOST}:${port}` };
 }
 
 test.if(hasRedis)("no server starts from stale append-only files in silence", async () => {
@@ -72,7 +67,7 @@ test.if(hasRedis)("a torn single file gets the marker, and Redis 7 may move it",
 test.if(hasRedis)("a member marks the files, and may remove them", async () => {
   const directory = newDirectory();
   await visit(directory, ["SET a 1"], { flags: APPEND_ONLY });
-  await visit(directory, [], { flags: APPEND_ONLY, env: memberSettings() });
+  await visit(directory, [], { flags: APPEND_ONLY, env: memberEnv() });
   await expectMarker(directory);
   runShell("rm -r appendonlydir dump.rdb", directory);
   expect(await visit(directory, ["GET a"], { flags: APPEND_ONLY })).toEqual(["1"]);
@@ -119,7 +114,7 @@ test("crashes keep one copy of the last save, and the log says how to return to 
 test("restarts that discard the data keep one copy of it", async () => {
   const [directory, flags] = [newDirectory(), ["--shutdown-on-sigterm", "nosave"]];
   await visit(directory, ["SET a 1", "SAVE", "SET b 2"], { flags });
-  expect(await refusalOf(directory, [], memberSettings())).toContain("SHUTDOWN NOSAVE");
+  expect(await refusalOf(directory, [], memberEnv())).toContain("SHUTDOWN NOSAVE");
   for (let left = byTier({ all: 2, long: 100 }); left > 0; left--) {
     expect(await visit(directory, [MGET, "SET b 2"], { flags })).toEqual([["1", null, null], "OK"]);
   }

@@ -4,7 +4,7 @@ import { afterEach, expect, mock, spyOn, test } from "bun:test";
 import { chmodSync, chownSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { disk } from "#server/redis-server/files/disk.ts";
-import { runShell, sendShutdown } from "../../support/processes/beside-files.ts";
+import { keysAtStart, runShell, sendShutdown } from "../../support/processes/beside-files.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../support/runner/temporary-directory.ts";
 import { launch, putRdb, start } from "./in-process.ts";
 
@@ -37,11 +37,6 @@ async function withOldRdb(): Promise<string> {
   await sendShutdown(node.port, "NOSAVE");
   await node.ended;
   return directory;
-}
-
-async function keysAtStart(directory: string, flags?: string[]): Promise<string> {
-  await using node = await start(directory, flags);
-  return ((await node.ask("KEYS *")) as string[]).sort().join("");
 }
 
 /** Resolves to the error's message, or to undefined if the node has started. */

@@ -74,6 +74,18 @@ export async function visit(
   return replies;
 }
 
+/** Starts kvnode, and resolves to its keys, sorted and joined. Kills it afterward. */
+export async function keysAtStart(directory: string, flags: string[] = []): Promise<string> {
+  await using node = await start(directory, flags);
+  return ((await node.ask("KEYS *")) as string[]).sort().join("");
+}
+
+/** Makes a server the only member of a group. */
+export function memberEnv() {
+  const port = freePort();
+  return { KVNODE_PORT: `${port}`, KVNODE_MEMBERS: `${HOST}:${port}` };
+}
+
 /** The shell commands that a message offers for keeping kvnode's data, and for Redis's files. */
 export function choicesIn(message: string) {
   const commands = [...message.matchAll(/run `([^`]+)`/g)].map(([, command = ""]) => command);
