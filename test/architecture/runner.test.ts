@@ -1,7 +1,8 @@
 /** The runner's own rules: the tiers and durations of files, and what counts as a failure. */
 import { expect, test } from "bun:test";
-import { existsSync, mkdirSync, symlinkSync, writeFileSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { existsSync, symlinkSync } from "node:fs";
+import { join } from "node:path";
+import { withFiles } from "../support/data/directories.ts";
 import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
 
 const ROOT = join(import.meta.dir, "../..");
@@ -14,10 +15,7 @@ const newDirectory = temporaryDirectories();
 function projectWith(files: Record<string, string>): string {
   const cwd = newDirectory();
   symlinkSync(join(ROOT, "node_modules"), join(cwd, "node_modules"));
-  for (const [name, text] of Object.entries(files)) {
-    mkdirSync(dirname(join(cwd, name)), { recursive: true });
-    writeFileSync(join(cwd, name), text);
-  }
+  withFiles(cwd, files);
   return cwd;
 }
 

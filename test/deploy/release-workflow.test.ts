@@ -1,8 +1,9 @@
 /** The release workflow: the order of its jobs, and its shell steps without Docker and GitHub. */
 import { describe, expect, test } from "bun:test";
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { existsSync, readFileSync } from "node:fs";
+import { join } from "node:path";
 import { read } from "../architecture/sources.ts";
+import { withFiles } from "../support/data/directories.ts";
 import { hasLinux } from "../support/runner/needs.ts";
 import { temporaryDirectories } from "../support/runner/temporary-directory.ts";
 
@@ -38,11 +39,7 @@ const newDirectory = temporaryDirectories();
 
 /** Runs a script as a step with `shell: bash` does, in a new folder that has these files. */
 function runStep(script: string, files: Record<string, string>, variables: object = {}) {
-  const cwd = newDirectory();
-  for (const [name, text] of Object.entries(files)) {
-    mkdirSync(dirname(join(cwd, name)), { recursive: true });
-    writeFileSync(join(cwd, name), text);
-  }
+  const cwd = withFiles(newDirectory(), files);
   const github = { GITHUB_REF_NAME: "v1.0.0", GITHUB_REPOSITORY: "Owner/kvnode" };
   const env = { ...github, PATH: process.env.PATH, ...variables };
   const result = Bun.spawnSync(["bash", "-eo", "pipefail", "-c", script], { cwd, env });

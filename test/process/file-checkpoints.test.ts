@@ -1,12 +1,13 @@
 /** A real node under sustained writes keeps its data in a block file, and loses none of it. */
 import { beforeAll, expect, test } from "bun:test";
-import { cpSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Redis } from "ioredis";
 import type { StatusAnswer } from "#core/contracts/api/status.ts";
 import { blockFilesIn } from "#core/storage/database/data-directory.ts";
 import { dial, portOf, redisNodes } from "../redis/nodes.ts";
 import { OK, times } from "../redis/wire.ts";
+import { copyDirectory } from "../support/data/directories.ts";
 import type { GroupNode } from "../support/processes/kvnode-process.ts";
 import { logged } from "../support/processes/nodes.ts";
 import { LONG_SUITE } from "../support/runner/tier.ts";
@@ -51,11 +52,7 @@ async function load(node: GroupNode, keys = KEYS): Promise<void> {
 const stopped = directory();
 let stoppedKeys: Map<string, number>;
 
-function copyOfStopped() {
-  const DATA_DIR = directory();
-  cpSync(stopped, DATA_DIR, { recursive: true });
-  return { ...CACHE, DATA_DIR };
-}
+const copyOfStopped = () => ({ ...CACHE, DATA_DIR: copyDirectory(stopped, directory()) });
 
 beforeAll(async () => {
   if (!hasLog()) return;

@@ -1,9 +1,10 @@
 /** A node answers `/health` while it loads a large data directory. */
 import { beforeAll, expect, test } from "bun:test";
-import { closeSync, cpSync, openSync, writeSync } from "node:fs";
+import { closeSync, openSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { dial, redisNodes } from "../redis/nodes.ts";
 import { OK, times } from "../redis/wire.ts";
+import { copyDirectory } from "../support/data/directories.ts";
 import type { Answer } from "../support/http/call.ts";
 import type { GroupNode } from "../support/processes/kvnode-process.ts";
 import { logged } from "../support/processes/nodes.ts";
@@ -39,11 +40,7 @@ beforeAll(async () => {
   await node.stop("SIGKILL");
 });
 
-function copy(): string {
-  const DATA_DIR = directory();
-  cpSync(crashed, DATA_DIR, { recursive: true });
-  return DATA_DIR;
-}
+const copy = () => copyDirectory(crashed, directory());
 
 /** Repeats the calls until the node has started, and returns the answers from before that. */
 async function askWhileLoading(node: GroupNode, calls: readonly string[]) {

@@ -1,9 +1,10 @@
 /** After a clean stop, a node starts from its image, and has the same data as from its rows. */
 import { beforeAll, expect, test } from "bun:test";
-import { cpSync, existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { dial, redisNodes } from "../redis/nodes.ts";
 import { OK, times } from "../redis/wire.ts";
+import { copyDirectory } from "../support/data/directories.ts";
 import type { GroupNode } from "../support/processes/kvnode-process.ts";
 import { logged } from "../support/processes/nodes.ts";
 import { waitUntil } from "../support/runner/wait-until.ts";
@@ -54,11 +55,7 @@ async function fill(node: GroupNode): Promise<void> {
   await run(node, writes(1));
 }
 
-function copy(): string {
-  const path = directory();
-  cpSync(stopped, path, { recursive: true });
-  return path;
-}
+const copy = () => copyDirectory(stopped, directory());
 
 beforeAll(async () => {
   const node = await nodes.alone({ DATA_DIR: stopped });

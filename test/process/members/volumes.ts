@@ -1,6 +1,7 @@
 /** Fills the nodes of a fleet, exchanges their volumes, and reads their saved data. */
 import { expect } from "bun:test";
 import { cpSync, rmSync } from "node:fs";
+import { copyDirectory } from "../../support/data/directories.ts";
 import { type Dump, dumpServer, fillServer } from "../../support/data/redis-dataset.ts";
 import { call } from "../../support/http/call.ts";
 import { untilBody, untilStatus } from "../../support/http/until-answer.ts";
@@ -57,9 +58,7 @@ export async function restart(fleet: Fleet, place: Place, fields: object = {}, e
 
 /** The node must not be running. */
 export function snapshotOf(place: Place): string {
-  const snapshot = newDirectory();
-  cpSync(directoryOf(place), snapshot, { recursive: true });
-  return snapshot;
+  return copyDirectory(directoryOf(place), newDirectory());
 }
 
 /** Without a `source`, the directory becomes empty. */

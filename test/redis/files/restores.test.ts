@@ -1,7 +1,8 @@
 /** The operator's habits that the random sequences in operations/ can't express. */
 import { expect, test } from "bun:test";
-import { appendFileSync, cpSync, readdirSync, statfsSync, writeFileSync } from "node:fs";
+import { appendFileSync, readdirSync, statfsSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
+import { copyDirectory } from "../../support/data/directories.ts";
 import { canMount, mountSmallDisk, type SmallDisk } from "../../support/faults/small-disk.ts";
 import {
   choicesIn,
@@ -28,11 +29,7 @@ const INCREMENTAL = "appendonlydir/appendonly.aof.1.incr.aof";
 const TORN = "*3\r\n$3\r\nSET\r\n$1\r\nb\r\n$999\r\n";
 const hasRedis = has("redis-server");
 
-function copyOf(directory: string): string {
-  const copy = newDirectory();
-  cpSync(directory, copy, { recursive: true });
-  return copy;
-}
+const copyOf = (directory: string) => copyDirectory(directory, newDirectory());
 
 async function expectMarker(directory: string, program = REDIS.program): Promise<void> {
   await using redis = launch(directory, APPEND_ONLY, { program });

@@ -13,6 +13,7 @@ import { SavedMoment } from "#server/redis-files/saved-moment.ts";
 import { disk } from "#server/redis-server/files/disk.ts";
 import { LoadBatch } from "#server/redis-server/files/load-batch.ts";
 import { numberInInfo } from "../../support/checks/figures.ts";
+import { copyDirectory } from "../../support/data/directories.ts";
 import { readRdbFile } from "../../support/data/rdb-files.ts";
 import { dumpServer, runCommands } from "../../support/data/redis-dataset.ts";
 import {
@@ -47,11 +48,7 @@ function observe(directory: string) {
   return { steps, crashes };
 }
 
-function copyOf(directory: string): string {
-  const copy = newDirectory();
-  cpSync(directory, copy, { recursive: true });
-  return copy;
-}
+const copyOf = (directory: string) => copyDirectory(directory, newDirectory());
 
 const keysIn = (path: string) => readRdbFile(path).records.length;
 

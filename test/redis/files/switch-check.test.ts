@@ -1,8 +1,8 @@
 /** The dry run predicts what the first start does with Redis's files. */
 import { describe, expect, spyOn, test } from "bun:test";
-import { cpSync } from "node:fs";
 import { SwitchCheck } from "#tools/cli/import/redis/switch-check.ts";
 import { numberInInfo } from "../../support/checks/figures.ts";
+import { copyDirectory } from "../../support/data/directories.ts";
 import { runCommands } from "../../support/data/redis-dataset.ts";
 import { commandsFor } from "../../support/data/shapes.ts";
 import { HOST } from "../../support/processes/free-port.ts";
@@ -80,9 +80,7 @@ async function redisWith(flags: readonly string[], reference: Reference = "Redis
     /** A new directory with Redis's current files. */
     async files() {
       await run(["SAVE"]);
-      const copy = newDirectory();
-      cpSync(directory, copy, { recursive: true });
-      return copy;
+      return copyDirectory(directory, newDirectory());
     },
     [Symbol.asyncDispose]: server[Symbol.asyncDispose],
   };

@@ -6,6 +6,7 @@ import { basename, join } from "node:path";
 import { systemClock } from "#base/scheduling/system-clock.ts";
 import { disk } from "#server/redis-server/files/disk.ts";
 import { FileWatch, LOOK_EVERY_MS } from "#server/redis-server/files/watch.ts";
+import { copyDirectory } from "../../support/data/directories.ts";
 import { readRdbFile } from "../../support/data/rdb-files.ts";
 import {
   choicesIn,
@@ -67,11 +68,7 @@ function firstOf<Case>(...cases: Case[]): Case[] {
 }
 
 /** What a kill would leave now. */
-function copyOf(directory: string): string {
-  const copy = newDirectory();
-  fs.cpSync(directory, copy, { recursive: true });
-  return copy;
-}
+const copyOf = (directory: string) => copyDirectory(directory, newDirectory());
 
 async function keysAtStart(directory: string, flags: string[] = []): Promise<string> {
   await using node = await start(directory, flags);

@@ -14,6 +14,7 @@ import { FRAME_BYTES } from "#core/storage/image/image-stream.ts";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
 import { type LoadOptions, loadStorage } from "#server/serving/load-storage.ts";
 import { UNVERIFIED_STARTS_MAX } from "#server/serving/restart-image.ts";
+import { copyDirectory } from "../../../support/data/directories.ts";
 import { canMount, mountSmallDisk, type SmallDisk } from "../../../support/faults/small-disk.ts";
 import { has, hasLinux } from "../../../support/runner/needs.ts";
 import { SEED } from "../../../support/runner/seed.ts";
@@ -64,10 +65,7 @@ async function create(directory: string, entries: readonly Entry[] = ENTRIES) {
   return await start(directory);
 }
 
-function copy(directory = newDirectory()): string {
-  fs.cpSync(stopped, directory, { recursive: true });
-  return directory;
-}
+const copy = (directory = newDirectory()) => copyDirectory(stopped, directory);
 
 function flip(path: string, position: number): void {
   const bytes = fs.readFileSync(path);

@@ -1,6 +1,6 @@
 /** A directory of each earlier format, and what a node must find in it. */
 import { expect } from "bun:test";
-import { cpSync, readdirSync, readFileSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { GroupChange } from "#core/contracts/interfaces/storage.ts";
 import { NEW_ORIGIN_MS } from "#core/contracts/protocol/clock-reading.ts";
@@ -149,11 +149,6 @@ export const OLD: Record<string, Old> = {
 export function built(directory: string, old: Pick<Old, "build">): string {
   old.build(directory);
   return directory;
-}
-
-export function copyOf(directory: string, copy: string): string {
-  cpSync(directory, copy, { recursive: true });
-  return copy;
 }
 
 export const start = (directory: string, options: MigrationOptions = {}) =>

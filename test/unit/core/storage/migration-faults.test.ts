@@ -5,13 +5,14 @@ import { join } from "node:path";
 import { own, syncDirectory, syncFile } from "#base/files/drive.ts";
 import { StorageError } from "#core/contracts/interfaces/storage.ts";
 import { createSeededRandom } from "#playground/simulation/seeded-random.ts";
+import { copyDirectory } from "../../../support/data/directories.ts";
 import { mountSmallDisk } from "../../../support/faults/small-disk.ts";
 import { has, hasLinux } from "../../../support/runner/needs.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../../support/runner/temporary-directory.ts";
 import { byTier, FULL_SUITE } from "../../../support/runner/tier.ts";
 import { EmulatedDisk } from "./emulated-disk/disk.ts";
 import { interceptSystemCalls } from "./emulated-disk/system-calls.ts";
-import { built, copyOf, expectWhole, filesIn, OLD, start } from "./migration-cases.ts";
+import { built, expectWhole, filesIn, OLD, start } from "./migration-cases.ts";
 import { hasLog } from "./node-files.ts";
 
 const newDirectory = temporaryDirectories(FAST_ROOT);
@@ -54,7 +55,7 @@ describe.if(hasLog()).each(Object.entries(OLD))("%s", (_name, old) => {
       // The long tier tries every moment.
       disk.onMoment = () => {
         if (random.next() > byTier({ all: 0.2, long: 1 })) return;
-        left.push(copyOf(disk.directory, newDirectory()), newDirectory());
+        left.push(copyDirectory(disk.directory, newDirectory()), newDirectory());
         disk.cutPower(left.at(-1) as string);
       };
       start(disk.directory, { ...old.options, checkpointPages: seed % 2 ? 700 : 16 });
@@ -101,7 +102,7 @@ describe.if(hasLog()).each(Object.entries(OLD))("%s", (_name, old) => {
       };
       let refusals = 0;
       for (let freeBytes = 0, fits = false; !fits; freeBytes += 16_384) {
-        const directory = copyOf(original, join(root, "node"));
+        const directory = copyDirectory(original, join(root, "node"));
         leaveFree(freeBytes);
         try {
           start(directory, old.options);

@@ -9,12 +9,12 @@ import { METADATA_KEY, metadataToValue } from "#core/entries/group/group-metadat
 import { QUORUM_KEY, quorumToValue, stableQuorum } from "#core/entries/group/quorum-entry.ts";
 import type { MigrationOptions } from "#core/storage/migrations/node-file.ts";
 import { openSqliteStorageInSteps } from "#core/storage/sqlite.ts";
+import { copyDirectory } from "../../../support/data/directories.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../../support/runner/temporary-directory.ts";
 import { FULL_SUITE } from "../../../support/runner/tier.ts";
 import {
   at,
   built,
-  copyOf,
   expectWhole,
   filesIn,
   formatOf,
@@ -55,12 +55,12 @@ describe.if(hasLog()).each(Object.entries(OLD))("%s", (_name, old) => {
   test.if(FULL_SUITE)("is whole after a stop or a kill at each step", async () => {
     const original = built(newDirectory(), old);
     for (let last = 0, isDone = false; !isDone; last++) {
-      const [directory, killed] = [copyOf(original, newDirectory()), newDirectory()];
+      const [directory, killed] = [copyDirectory(original, newDirectory()), newDirectory()];
       const migrate = async (steps: Iterable<unknown>) => {
         let count = 0;
         for (const _ of steps) {
           if (count++ < last) continue;
-          copyOf(directory, killed);
+          copyDirectory(directory, killed);
           throw new Error("stopped");
         }
         isDone = true;

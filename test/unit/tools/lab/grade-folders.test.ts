@@ -1,7 +1,7 @@
 /** What `kvnode grade` reads from a folder, and how it reports on a program that it runs. */
 import { expect, test } from "bun:test";
-import { mkdirSync, realpathSync, symlinkSync, writeFileSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { realpathSync, symlinkSync } from "node:fs";
+import { join } from "node:path";
 import { fingerprintOf } from "#tools/lab/grade/class/fingerprint.ts";
 import { csvOf, indexOf } from "#tools/lab/grade/class/overview.ts";
 import type { Row } from "#tools/lab/grade/class/roster.ts";
@@ -9,19 +9,14 @@ import { commitOf } from "#tools/lab/grade/commit.ts";
 import { findSubmission } from "#tools/lab/grade/compose-file.ts";
 import { execute } from "#tools/lab/grade/docker.ts";
 import { reportOf } from "#tools/lab/grade/report.ts";
+import { withFiles } from "../../../support/data/directories.ts";
 import { temporaryDirectories } from "../../../support/runner/temporary-directory.ts";
 
 const newDirectory = temporaryDirectories();
 const COMMIT = "0123456789".repeat(4);
 
-function folderWith(files: Record<string, string>): string {
-  const folder = realpathSync(newDirectory());
-  for (const [name, text] of Object.entries(files)) {
-    mkdirSync(dirname(join(folder, name)), { recursive: true });
-    writeFileSync(join(folder, name), text);
-  }
-  return folder;
-}
+const folderWith = (files: Record<string, string>) =>
+  withFiles(realpathSync(newDirectory()), files);
 
 test("the search for a Compose file skips tools, links and deep folders", () => {
   const others = [".git", "node_modules/x", "env/lib", "a/b/c/d/e", "labs/4/tests"];

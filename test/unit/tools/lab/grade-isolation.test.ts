@@ -1,11 +1,12 @@
 /** A submission is a stranger's file, and must reach nothing on the machine that grades it. */
 import { expect, test } from "bun:test";
-import { mkdirSync, readFileSync, realpathSync, symlinkSync, writeFileSync } from "node:fs";
+import { readFileSync, realpathSync, symlinkSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { findSubmission, readConfig } from "#tools/lab/grade/compose-file.ts";
 import type { Plan } from "#tools/lab/grade/compose-plan.ts";
 import { projectOf } from "#tools/lab/grade/compose-project.ts";
 import { checkReferences } from "#tools/lab/grade/compose-references.ts";
+import { withFiles } from "../../../support/data/directories.ts";
 import { temporaryDirectories } from "../../../support/runner/temporary-directory.ts";
 
 const newDirectory = temporaryDirectories();
@@ -13,10 +14,7 @@ const newDirectory = temporaryDirectories();
 /** Beside the folder lies `secret`, and its link `way-out` leads there. */
 function folderWith(files: Record<string, string> = {}): string {
   const folder = join(realpathSync(newDirectory()), "lab");
-  for (const [name, text] of Object.entries({ Dockerfile: "", "../secret": "", ...files })) {
-    mkdirSync(dirname(join(folder, name)), { recursive: true });
-    writeFileSync(join(folder, name), text);
-  }
+  withFiles(folder, { Dockerfile: "", "../secret": "", ...files });
   symlinkSync("..", join(folder, "way-out"));
   return folder;
 }
