@@ -4,6 +4,7 @@
  */
 import { PACKED_MAX } from "#core/entries/collections/packed-members.ts";
 import { call } from "../collections/workload.ts";
+import { deliverFirstPage } from "./first-page.ts";
 import { RemoteWaiter } from "./remote-waiter.ts";
 import type { Stage } from "./stage.ts";
 
@@ -147,14 +148,6 @@ export function halfACommandElected(stage: Stage): void {
   stage.pass(5);
   stage.command(0, { do: "put", key: JOBS, value: '"plain"' });
   stage.pass(5);
-  let hasFirst = false;
-  stage.onceSent("page", 0, 2, () => {
-    stage.cutOneWay(2, 0);
-    hasFirst = true;
-  });
-  stage.breakLink(0, 2);
-  apart();
-  stage.until("the first page is in flight", () => hasFirst);
-  stage.pass(20);
+  deliverFirstPage(stage, apart);
   failOver(stage, 2, 1);
 }

@@ -2,6 +2,8 @@
  * Schedules in which a member lacks a tombstone that the others have purged. They need a group that
  * keeps no tombstones for absent members.
  */
+
+import { deliverFirstPage } from "./first-page.ts";
 import type { Heal } from "./play-stage.ts";
 import type { Stage } from "./stage.ts";
 
@@ -61,14 +63,7 @@ export function staleHolderLeads(stage: Stage): void {
 /** The leader fails just after node 2 has begun its snapshot. */
 export function staleHolderVotes(stage: Stage): void {
   makeStaleHolder(stage);
-  let hasBegun = false;
-  stage.onceSent("page", 0, 2, () => {
-    stage.cutOneWay(2, 0);
-    hasBegun = true;
-  });
-  stage.breakLink(0, 2);
-  stage.until("the first page is in flight", () => hasBegun);
-  stage.pass(20);
+  deliverFirstPage(stage);
   stage.kill(0);
   stage.promote(1);
   stage.until("1 leads", () => stage.isFollowed(1, [2]));

@@ -5,6 +5,7 @@
 import type { Operation } from "#core/contracts/requests/operations.ts";
 import { PAIR } from "../transactions/requests.ts";
 import { MIXED, PLAIN, READ_ALL, type RequestSpec } from "../transactions/workload.ts";
+import { deliverFirstPage } from "./first-page.ts";
 import type { Stage } from "./stage.ts";
 
 function put(key: string, value: string): Operation {
@@ -96,15 +97,7 @@ function failBetweenPages(stage: Stage): void {
   stage.pass(5);
   stage.transact(0, { operations: [put(MIXED, '"third"')], isPlain: true });
   stage.pass(5);
-  let hasFirst = false;
-  stage.onceSent("page", 0, 2, () => {
-    stage.cutOneWay(2, 0);
-    hasFirst = true;
-  });
-  stage.breakLink(0, 2);
-  apart();
-  stage.until("the first page is in flight", () => hasFirst);
-  stage.pass(20);
+  deliverFirstPage(stage, apart);
   stage.kill(0);
 }
 

@@ -2,12 +2,11 @@
 import type { Operation } from "#core/contracts/requests/operations.ts";
 import type { NodeSettings } from "#core/replication/options.ts";
 import { FLUSH_OPTIONS } from "#server/redis/commands/keys/flush-call.ts";
-import { commandOf } from "#server/redis/commands/table/table.ts";
-import { callBy, callOf } from "#server/redis/commands/toolkit/plans.ts";
+import { callBy } from "#server/redis/commands/toolkit/plans.ts";
 import { createInterpreter } from "#server/redis/interpreter/interpreter.ts";
 import type { MemoryClusterOptions } from "../../../support/in-process/memory-cluster.ts";
 import { Changing } from "../replication/changing-cluster.ts";
-import { redisServer } from "./redis-leader.ts";
+import { operationsOf, redisServer } from "./redis-leader.ts";
 
 const server = redisServer();
 
@@ -29,15 +28,11 @@ export class FlushingGroup extends Changing {
 
   /** Resolves to the reply of a command that runs at the leader. */
   ask(line: string | string[]): Promise<string | undefined> {
-    return this.#run(this.operationsOf(typeof line === "string" ? line.split(" ") : line));
+    return this.#run(this.operationsOf(line));
   }
 
-  operationsOf(args: string[]): readonly Operation[] {
-    const command = commandOf(args);
-    if (command.kind === "node") throw new Error(`${args[0]} does not run at a leader`);
-    const session = this.#session();
-    const isView = command.kind === "view";
-    return isView ? [callOf(command, args, session)] : command.plan(args, session).operations;
+  operationsOf(line: string | string[]): readonly Operation[] {
+    return operationsOf(line, server, this.database);
   }
 
   /** Unlike `ask`, this does not advance the clock until the reply has come. */

@@ -55,10 +55,14 @@ export class RedisLeader extends ManualLeader {
   }
 }
 
-export function operationsOf(line: string | string[], server: Server): readonly Operation[] {
+export function operationsOf(
+  line: string | string[],
+  server: Server,
+  database = 0,
+): readonly Operation[] {
   const args = typeof line === "string" ? line.split(" ") : line;
   const command = commandOf(args);
-  const session = { server, protocol: 2, database: 0, token: undefined } as const;
+  const session = { server, protocol: 2, database, token: undefined } as const;
   if (command.kind === "node") throw new Error(`${args[0]} does not run at a leader`);
   if (command.kind === "view") return [callOf(command, args, session)];
   return command.plan(args, session).operations;

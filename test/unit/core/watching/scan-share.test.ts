@@ -4,8 +4,9 @@ import { STEP_MS } from "#base/scheduling/pacer.ts";
 import type { Scheduler } from "#base/scheduling/scheduler.ts";
 import type { WatchOptions } from "#core/contracts/requests/watch.ts";
 import { EVERY_DATABASE } from "#core/entries/keys/internal-keys.ts";
-import { Replica } from "#core/entries/replica.ts";
+import type { Replica } from "#core/entries/replica.ts";
 import { Feed } from "#core/watching/feed.ts";
+import { slowReplica } from "../../../support/stand-ins/slow-replica.ts";
 import { TurnClock } from "../../../support/stand-ins/turn-clock.ts";
 
 function feedOf(replica: Replica, scheduler: Scheduler) {
@@ -25,13 +26,7 @@ function feedOf(replica: Replica, scheduler: Scheduler) {
 /** Each page takes a quarter of a millisecond. */
 function slowFeed(keys: number) {
   const clock = new TurnClock();
-  class SlowReplica extends Replica {
-    override scan() {
-      clock.spend(0.25);
-      return super.scan();
-    }
-  }
-  const { feed, write } = feedOf(new SlowReplica(), clock.scheduler);
+  const { feed, write } = feedOf(slowReplica(clock, 0.25), clock.scheduler);
   write(keys);
   /** Starts a scan that finds nothing, and returns when it ended, once it has. */
   function scan(options: Partial<WatchOptions> = {}) {

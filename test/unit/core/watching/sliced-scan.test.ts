@@ -3,8 +3,8 @@ import { expect, test } from "bun:test";
 import { SLICE_MS } from "#base/scheduling/time-slice.ts";
 import type { WatchEvent } from "#core/contracts/requests/watch.ts";
 import type { Entry } from "#core/entries/formats/entry.ts";
-import { Replica } from "#core/entries/replica.ts";
 import { Feed } from "#core/watching/feed.ts";
+import { slowReplica } from "../../../support/stand-ins/slow-replica.ts";
 import { TurnClock } from "../../../support/stand-ins/turn-clock.ts";
 
 const KEYS = ["a", "b", "c", "d", "e"];
@@ -12,14 +12,8 @@ const KEYS = ["a", "b", "c", "d", "e"];
 /** A feed in which each key fills a page, and each page takes a whole slice. */
 function slowFeed() {
   const clock = new TurnClock();
-  class SlowReplica extends Replica {
-    override scan() {
-      clock.spend(SLICE_MS);
-      return super.scan();
-    }
-  }
   const source = {
-    replica: new SlowReplica(),
+    replica: slowReplica(clock, SLICE_MS),
     epoch: 1,
     committed: 0,
     compactedTo: 0,

@@ -2,11 +2,11 @@
 import { expect, test } from "bun:test";
 import { LongWork } from "#base/scheduling/long-work.ts";
 import type { Entry } from "#core/entries/formats/entry.ts";
-import { Replica } from "#core/entries/replica.ts";
 import type { Group } from "#core/replication/group/group.ts";
 import { Feed } from "#core/watching/feed.ts";
 import { ClusterWatch, type ClusterWatchOptions } from "#core/worker/watching/cluster-watch.ts";
 import { OwnReplicas } from "#core/worker/watching/own-replicas.ts";
+import { slowReplica } from "../../../support/stand-ins/slow-replica.ts";
 import { TurnClock } from "../../../support/stand-ins/turn-clock.ts";
 
 const PAGES = 1_000;
@@ -14,13 +14,7 @@ const PAGE_MS = 100;
 
 test("a watch goes on while its scan finds no key for minutes", async () => {
   const clock = new TurnClock();
-  class SlowReplica extends Replica {
-    override scan() {
-      clock.spend(PAGE_MS);
-      return super.scan();
-    }
-  }
-  const replica = new SlowReplica();
+  const replica = slowReplica(clock, PAGE_MS);
   const value = `"${"x".repeat(20_000)}"`;
   for (let sequence = 1; sequence <= PAGES; sequence++) {
     replica.apply({ key: `k${sequence}`, value, epoch: 1, sequence });
