@@ -12,9 +12,9 @@ const ACCEPT_GUID = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11";
 const HEAD_END = "\r\n\r\n";
 
 /** A client's upgrade request. */
-export function openingRequest(path = "/peer"): Buffer {
+export function openingRequest(): Buffer {
   return Buffer.from(
-    `GET ${path} HTTP/1.1\r\nHost: node\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n` +
+    "GET /peer HTTP/1.1\r\nHost: node\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n" +
       `Sec-WebSocket-Key: ${CLIENT_KEY}\r\nSec-WebSocket-Version: 13${HEAD_END}`,
   );
 }

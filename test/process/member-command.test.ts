@@ -29,10 +29,10 @@ async function rolesAt(node: GroupNode): Promise<string[]> {
 }
 
 /** Runs the command in a waiting node's log, exactly as printed. */
-async function runPrinted(node: GroupNode, flags = "") {
+async function runPrinted(node: GroupNode) {
   await node.untilPrinted("To join it, run: ");
   const [, command] = /To join it, run: ([^"]+)/.exec(node.stdout()) ?? [];
-  return runShell(`${command} ${flags}`, { env });
+  return runShell(command!, { env });
 }
 
 test("a waiting node replaces the leader, with TLS, tokens and a peer secret", async () => {

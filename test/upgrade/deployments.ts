@@ -95,10 +95,10 @@ export function clusterOf(storage: Storage, env: Env = {}, controllerEnv: Env = 
 export type Kind = "single" | "group" | "cluster";
 
 /** A group has automatic failover, except in release 0.1, which lacks it. */
-export function fleetFor(kind: Kind, version: Version, storage: Storage = "on disk"): Fleet {
+export function fleetFor(kind: Kind, version: Version): Fleet {
   if (kind === "single") return singleOf();
-  if (kind === "cluster") return clusterOf(storage, QUICK_HEARTBEATS);
-  return version === "0.1" ? groupOf(storage) : failoverGroupOf(storage);
+  if (kind === "cluster") return clusterOf("on disk", QUICK_HEARTBEATS);
+  return version === "0.1" ? groupOf("on disk") : failoverGroupOf("on disk");
 }
 
 /** On each push, it has only three workers and two partitions. */

@@ -33,9 +33,9 @@ async function volumeWith(dataMib: number, volumeMib: number): Promise<PrivateVo
 }
 
 /** Resolves to the message, and to the free space that it asks for. */
-async function refusalOn(volume: PrivateVolume, flags: string[] = []) {
+async function refusalOn(volume: PrivateVolume) {
   const [files, { usedBytes }] = [redisFilesIn(volume.outsidePath), volume];
-  await using node = launch(volume.path, flags, on(volume));
+  await using node = launch(volume.path, [], on(volume));
   const { code, stderr } = await node.finished;
   expect(code).toBe(75);
   expect(Bun.deepEquals(redisFilesIn(volume.outsidePath), files)).toBeTrue();

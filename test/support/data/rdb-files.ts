@@ -16,10 +16,10 @@ import { RdbWriter, type RdbWriterOptions } from "#server/redis-files/rdb/write.
 import { shapeOf } from "#server/redis-files/rdb/write-collection.ts";
 import { RedisFileError, type RedisRecord } from "#server/redis-files/records.ts";
 
-export function readRdbFile(path: string, options?: RdbOptions) {
+export function readRdbFile(path: string) {
   const fd = openSync(path, "r");
   try {
-    return readAll(fd, options);
+    return readAll(fd);
   } finally {
     closeSync(fd);
   }

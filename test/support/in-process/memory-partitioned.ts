@@ -235,10 +235,10 @@ export class MemoryPartitioned extends VirtualWorld {
     return other;
   }
 
-  /** A key with this prefix in a partition that this worker leads. */
-  keyOf(place: WorkerPlace, prefix = "key"): string {
+  /** A key in a partition that this worker leads. */
+  keyOf(place: WorkerPlace): string {
     for (let index = 0; index < 10_000; index++) {
-      const key = `${prefix}${index}`;
+      const key = `key${index}`;
       if (this.primaryOf(key) === place) {
         return key;
       }

@@ -13,7 +13,7 @@ import { Cursors } from "#server/redis/session/cursors.ts";
 import { ManualLeader } from "./manual-leader.ts";
 
 /** What the leaders of one node share. A key's partition is its first digit. */
-export function redisServer(cursors = new Cursors()): Server {
+export function redisServer(): Server {
   const scripts = new Scripts({
     scriptTimeoutMs: 60_000,
     scriptMemoryBytes: 2 ** 20 * 16,
@@ -24,6 +24,7 @@ export function redisServer(cursors = new Cursors()): Server {
     logger: silentLogger,
   } as unknown as ScriptsParts);
   const service = { partitioned: { partitionOf: (key: string) => Number(key[0]) } };
+  const cursors = new Cursors();
   return { scripts, cursors, service, counts: new Counts(), maxValueBytes: 2 ** 20 } as Server;
 }
 

@@ -1,7 +1,6 @@
 /** Whose report of a removal a node believes, and who decides between two sides. */
 import { describe, expect, test } from "bun:test";
 import { EPOCHS_KEPT } from "#core/contracts/protocol/group-record.ts";
-import type { NodeSettings } from "#core/replication/options.ts";
 import type { InspectedDisk } from "../../../simulation/world/inspected-disk.ts";
 import type { Member } from "../../../support/in-process/memory-cluster.ts";
 import { putAt } from "../../../support/in-process/writes.ts";
@@ -30,8 +29,8 @@ async function leaderAmong({ group }: DurableGroup, members: readonly Member[]):
 }
 
 /** The last follower has gone on alone, and is switched off. So are the others. */
-async function afterForce(settings: Partial<NodeSettings> = AUTO) {
-  const world = await startDurable(3, settings);
+async function afterForce() {
+  const world = await startDurable(3, AUTO);
   const survivor = world.group.follower(1);
   const old = [world.group.leader, world.group.follower(0)] as const;
   world.stop(...old);

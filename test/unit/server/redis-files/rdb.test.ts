@@ -30,14 +30,14 @@ const recordsOf = (file: Buffer, options?: RdbOptions) => scratch.read(file, opt
 const NEXT_KEY = `\0${short("next")}${short("v")}`;
 
 /** The members or the value of each key, or the reason to refuse it. */
-function contentOf(file: Buffer, options?: RdbOptions): Record<string, unknown> {
+function contentOf(file: Buffer): Record<string, unknown> {
   const entryOf = (record: RedisRecord) => {
     if (record.kind === "library") return ["library", record.source];
     if (record.kind === "unsupported") return [record.key ?? "none", record.reason];
     if (record.kind === "string") return [record.key, record.value];
     return [record.key, record.members.map((member) => Object.values(member))];
   };
-  return Object.fromEntries(recordsOf(file, options).map(entryOf));
+  return Object.fromEntries(recordsOf(file).map(entryOf));
 }
 
 function collection(type: MembersRecord["type"], members: MembersRecord["members"]): MembersRecord {
