@@ -4,8 +4,8 @@ import { count } from "#base/text/words.ts";
 import type { EntrySink } from "../redis/entry-sink.ts";
 import { scanNames } from "../redis/scan.ts";
 import type { Target } from "../target.ts";
+import { KeyHashes } from "./key-hashes.ts";
 import type { Mirror } from "./mirror.ts";
-import { NameHashes } from "./name-hashes.ts";
 import { ADVICE, type OtherClients } from "./other-clients.ts";
 
 export interface VerifyParts {
@@ -64,7 +64,7 @@ async function copyMissing(parts: VerifyParts, held: number): Promise<number> {
       yield names;
     }
   }
-  const present = await NameHashes.of(listed(), held);
+  const present = await KeyHashes.of(listed(), held);
   for (const mirror of mirrors) {
     for await (const keys of scanNames(mirror.source.redis)) {
       const names = keys.map((key) => key.toString("latin1"));

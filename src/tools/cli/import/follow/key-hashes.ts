@@ -4,7 +4,7 @@ import { countWhile } from "#base/structures/arrays.ts";
  * A set of names in 8 bytes for each. A Bloom filter would be smaller, but each of its false
  * positives would hide a missing key.
  */
-export class NameHashes {
+export class KeyHashes {
   readonly #sorted: BigUint64Array;
 
   private constructor(sorted: BigUint64Array) {
@@ -23,7 +23,7 @@ export class NameHashes {
       }
       for (const name of names) hashes[size++] = Bun.hash.wyhash(name);
     }
-    return new NameHashes(hashes.subarray(0, size).sort());
+    return new KeyHashes(hashes.subarray(0, size).sort());
   }
 
   has(name: string): boolean {
