@@ -40,7 +40,8 @@ async function upgradeInVain(fleet: Fleet, place: Place, advice = ADVICE): Promi
   const isShown = async () => {
     const { stdout, stderr } = await runKvnode(["status", "--node", place.url]);
     const shown = (stdout + stderr).replaceAll(/\s+/g, " ");
-    expect(shown).toMatch(advice);
+    // The status names only the first refused peer, which may also be the oldest member.
+    expect(shown).toMatch(ADVICE);
     expect(shown).not.toContain("an older kvnode");
     return true;
   };
