@@ -46,3 +46,9 @@ export function putRdb(directory: string, keys: readonly string[]): void {
   const common = { kind: "string", db: 0, expiresAtMs: undefined, value: "1" } as const;
   writeFileSync(join(directory, "dump.rdb"), toRdb(keys.map((key) => ({ ...common, key }))));
 }
+
+/** Starts a node, and resolves to its keys, sorted and joined. */
+export async function keysAtStart(directory: string, flags: string[] = []): Promise<string> {
+  await using node = await start(directory, flags);
+  return ((await node.ask("KEYS *")) as string[]).sort().join("");
+}

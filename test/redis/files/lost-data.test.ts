@@ -7,14 +7,13 @@ import { disk } from "#server/redis-server/files/disk.ts";
 import {
   choicesIn,
   foldersIn,
-  keysAtStart,
   runShell,
   sendShutdown,
 } from "../../support/processes/beside-files.ts";
 import { hasLinux } from "../../support/runner/needs.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../support/runner/temporary-directory.ts";
 import { waitUntil } from "../../support/runner/wait-until.ts";
-import { start } from "./in-process.ts";
+import { keysAtStart, start } from "./in-process.ts";
 
 const newDirectory = temporaryDirectories(FAST_ROOT);
 const MODES = {

@@ -4,9 +4,9 @@ import { afterEach, expect, mock, spyOn, test } from "bun:test";
 import { chmodSync, chownSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { disk } from "#server/redis-server/files/disk.ts";
-import { keysAtStart, runShell, sendShutdown } from "../../support/processes/beside-files.ts";
+import { runShell, sendShutdown } from "../../support/processes/beside-files.ts";
 import { FAST_ROOT, temporaryDirectories } from "../../support/runner/temporary-directory.ts";
-import { launch, putRdb, start } from "./in-process.ts";
+import { keysAtStart, launch, putRdb, start } from "./in-process.ts";
 
 const newDirectory = temporaryDirectories(FAST_ROOT);
 const APPEND_ONLY = ["--appendonly", "yes"];

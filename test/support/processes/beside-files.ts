@@ -74,12 +74,6 @@ export async function visit(
   return replies;
 }
 
-/** Starts kvnode, and resolves to its keys, sorted and joined. Kills it afterward. */
-export async function keysAtStart(directory: string, flags: string[] = []): Promise<string> {
-  await using node = await start(directory, flags);
-  return ((await node.ask("KEYS *")) as string[]).sort().join("");
-}
-
 /** Makes a server the only member of a group. */
 export function memberEnv() {
   const port = freePort();
